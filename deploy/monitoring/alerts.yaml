@@ -102,14 +102,19 @@ groups:
         annotations:
           summary: "Server {{ $labels.server }} does not respond; troupe server log {{ $labels.server }} says why"
       - alert: TroupeCallsFail
-        expr: |
-          sum by (server) (rate(troupe_calls_total{outcome=~"tool_error|lost"}[5m]))
-            / sum by (server) (rate(troupe_calls_total[5m])) > 0.2
-        for: 5m
+        expr: max by (server) (troupe_server_failing) == 1
+        for: 1m
         labels:
           severity: warning
         annotations:
-          summary: "{{ $value | humanizePercentage }} of the calls to server {{ $labels.server }} fail"
+          summary: "Calls to server {{ $labels.server }} fail; troupe status names the tool and the cause"
+      - alert: TroupeCallWarning
+        expr: max by (code) (troupe_warnings{code=~"calls_slow|callers_refused|calls_dropped"}) > 0
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The cluster has the warning {{ $labels.code }}; troupe status names the tools or clients"
       - alert: TroupeCallsSlow
         expr: |
           histogram_quantile(0.95, sum by (server, le) (rate(troupe_call_duration_seconds_bucket[5m]))) > 30

@@ -21,6 +21,7 @@ use crate::time::Timestamp;
 mod audit;
 mod changes;
 mod client_fit;
+mod client_summary;
 mod grants;
 mod rules;
 mod secret;
@@ -31,8 +32,10 @@ mod via;
 pub use audit::{AuditEvent, AuditId, AuditOutcome, AuditPage, AuditPerson, AuditQuery, AuditVerification};
 pub use changes::{
     AccessChange, AccessDefault, AccessImpact, AccessMatrix, AccessRow, AffectedCalls, NewAccessDefault,
+    listed,
 };
 pub use client_fit::ClientFit;
+pub use client_summary::ClientSummary;
 pub use grants::{Consent, ConsentAnswer, ConsentRequest, Grant};
 pub use rules::{
     AccessExplanation, AccessQuestion, AccessRule, InvalidApprover, InvalidCaller, NewAccessRule,
@@ -364,6 +367,20 @@ impl Principal {
     pub fn may(&self, required: Role) -> bool {
         self.role.allows(required)
     }
+}
+
+/// An API key that was revoked recently.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
+pub struct RevokedKey {
+    /// Name of the key. A new key may have the same name.
+    pub name: String,
+    /// Name of the key's owner, if the key had one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(test, ts(optional))]
+    pub user: Option<String>,
+    /// Time of the revocation.
+    pub revoked_at: Timestamp,
 }
 
 /// An API key in lists, without the key itself.

@@ -293,10 +293,14 @@ pub struct Warning {
 }
 
 impl Warning {
-    /// The code for a server of whose calls many fail.
+    /// The code for a server or tool whose calls fail.
     pub const CALLS_FAILING: &'static str = "calls_failing";
     /// The code for a tool that takes unusually long.
     pub const CALLS_SLOW: &'static str = "calls_slow";
+    /// The code for clients whose requests are refused for one cause.
+    pub const CALLERS_REFUSED: &'static str = "callers_refused";
+    /// The code for clients whose requests Troupe itself fails to serve, for one cause.
+    pub const CALLS_DROPPED: &'static str = "calls_dropped";
     /// The code for a data folder with little free space.
     pub const DISK_ALMOST_FULL: &'static str = "disk_almost_full";
     /// The code for a node that is too far away for the timings of the cluster.

@@ -123,6 +123,78 @@ pub struct CallRecord {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[cfg_attr(test, ts(optional))]
     pub interrupted_by: Option<NodeId>,
+    /// What refused the call, or ended it while it ran.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(test, ts(optional))]
+    pub decided_by: Option<Decider>,
+}
+
+/// The kind of object that decided a call.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema, strum::Display)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
+#[serde(rename_all = "snake_case")]
+#[strum(serialize_all = "snake_case")]
+pub enum DeciderKind {
+    /// An access rule.
+    Rule,
+    /// The default for servers without allow rules.
+    Default,
+    /// The caller's API key.
+    Key,
+    /// The caller's user.
+    User,
+    /// A limit.
+    Limit,
+    /// A guard.
+    Guard,
+    /// The user, key or webhook that rejected the call.
+    Approver,
+    /// The node, which could not check the call.
+    Node,
+}
+
+/// What decided a call, as it was at the time of the call.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
+pub struct Decider {
+    /// Kind of the object.
+    pub kind: DeciderKind,
+    /// Name of the object, or the ID of a rule without a name. Empty for `default` and `node`.
+    pub name: String,
+    /// ID of the access rule; for an approver, of the rule that required the approval.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(test, ts(optional))]
+    pub rule: Option<String>,
+    /// The cause as a clause, such as `limit "daily" (60 calls per day) was reached`.
+    pub reason: String,
+}
+
+impl Decider {
+    /// A decider without a rule. Boxed, because calls that succeed should not carry its size.
+    pub fn boxed(kind: DeciderKind, name: &str, reason: impl Into<String>) -> Box<Self> {
+        Box::new(Self {
+            kind,
+            name: name.to_owned(),
+            rule: None,
+            reason: reason.into(),
+        })
+    }
+}
+
+/// A recorded call, and why it ended as it did.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
+pub struct CallExplanation {
+    /// The record. Operators get it without users, arguments, rules and addresses of resources.
+    pub record: CallRecord,
+    /// What decided the call, in words.
+    pub sentence: String,
+    /// The object that decided, unless it has been removed. Only for administrators and auditors.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(test, ts(optional))]
+    pub decider: Option<Decider>,
+    /// Name of the node that received the call, or its ID if it has left the cluster.
+    pub node_name: String,
 }
 
 /// Filter for call records. A record must match all given conditions. The newest records come first.
@@ -131,7 +203,8 @@ pub struct CallRecord {
 #[serde(default, deny_unknown_fields)]
 #[into_params(parameter_in = Query)]
 pub struct CallRecordQuery {
-    /// Only calls of this user, API key or account; `*` stands for any characters.
+    /// Only calls of this user, API key or account; `*` stands for any characters. `user:NAME` finds only a user, and
+    /// `key:NAME` only a key or account.
     pub caller: Option<String>,
     /// Only calls to this server; `*` stands for any characters.
     pub server: Option<String>,
@@ -180,8 +253,12 @@ impl CallRecordQuery {
     /// Whether a record matches the filter. The cursor is not considered.
     pub fn matches(&self, record: &CallRecord) -> bool {
         let caller = |wanted: &String| {
-            let user = record.user.as_ref();
-            matches(wanted, &record.principal) || user.is_some_and(|user| matches(wanted, user))
+            let is_user = |name: &str| record.user.as_ref().is_some_and(|user| matches(name, user));
+            match wanted.split_once(':') {
+                Some(("user", name)) => is_user(name),
+                Some(("key", name)) => matches(name, &record.principal),
+                _ => is_user(wanted) || matches(wanted, &record.principal),
+            }
         };
         let tool = |wanted: &String| {
             let Some(name) = &record.name else { return false };
@@ -202,6 +279,14 @@ impl CallRecordQuery {
                 .is_none_or(|id| record.correlation_id == Some(id))
             && self.since.is_none_or(|since| ended_ms >= since.unix_ms())
             && self.until.is_none_or(|until| ended_ms < until.unix_ms())
+    }
+}
+
+/// The filter of a caller without `user:` or `key:`.
+pub fn plain_name(caller: &str) -> &str {
+    match caller.split_once(':') {
+        Some(("user" | "key", name)) => name,
+        _ => caller,
     }
 }
 

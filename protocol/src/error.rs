@@ -113,6 +113,9 @@ codes! {
     ScimMutability = 1019, 400, "SCIM attribute cannot be changed",
         "A PATCH operation changes a read-only attribute, or removes a required one.",
         "Remove the operation. To change the groups of a user, change the members of these groups.";
+    ProtocolStep = 1020, 400, "session, version or method not available",
+        "An MCP client used a session that has ended, or tried a protocol version or method that the address does not support. This code appears only in the history of calls and in metrics.",
+        "No action is needed: clients open a new session, or continue with what the address supports.";
 
     InvalidServerName = 2001, 422, "invalid server name",
         "The server name is empty, too long or contains invalid characters.",
@@ -305,6 +308,9 @@ codes! {
     StillInUse = 4018, 409, "still in use",
         "This user, group or secret is used in access rules, limits or guards.",
         "First change or remove the rules, limits and guards that the error message names.";
+    SignInNeeded = 4019, 401, "sign-in required",
+        "An MCP client sent no credentials, or an access token that is no longer valid. This code appears only in the history of calls and in metrics; the client receives T4001.",
+        "No action is needed for clients that use OAuth: they sign in or renew the token. Other clients need an API key.";
 
     LimitNotFound = 4101, 404, "limit not found",
         "No limit with this name exists.",
@@ -582,7 +588,9 @@ impl std::fmt::Display for Code {
 impl std::str::FromStr for Code {
     type Err = String;
     fn from_str(text: &str) -> Result<Self, String> {
-        let known = Self::TABLE.iter().find(|entry| entry.code.to_string() == text);
+        let digits = text.strip_prefix('T').filter(|digits| digits.len() == 4);
+        let number = digits.and_then(|digits| digits.parse::<u16>().ok());
+        let known = Self::TABLE.iter().find(|entry| Some(entry.code as u16) == number);
         known
             .map(|entry| entry.code)
             .ok_or_else(|| format!("unknown error code {text:?}; /errors on a node lists all codes"))

@@ -17,7 +17,7 @@
 //! - [`cluster`]: members, epochs, where placed actors belong
 //! - [`access`]: principals, roles, keys, secrets' metadata, audit records
 //! - [`limits`]: how much people and programs may call; [`call_record`]: what they have called;
-//!   [`call_statistics`]: how often, and how long it took; [`call_approval`]: which calls
+//!   [`call_fault`]: on whose side a call went wrong; [`call_statistics`]: how often, and how long it took; [`call_approval`]: which calls
 //!   a person approves; [`guard`]: what is checked in calls; [`long_call`]: calls that outlive their caller
 //! - [`screen`]: what is on a person's screen
 //! - [`virtual_server`]: parts of several servers, offered as one
@@ -38,6 +38,7 @@ pub mod address;
 pub mod api;
 pub mod approval;
 pub mod call_approval;
+pub mod call_fault;
 pub mod call_record;
 pub mod call_statistics;
 pub mod capacity;

@@ -1,5 +1,7 @@
 //! What can be seen of an actor from outside.
 
+use std::cmp::Reverse;
+
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
@@ -199,6 +201,61 @@ pub struct ActorReport {
     /// Messages and calls per second, lately.
     #[serde(default)]
     pub per_second: f64,
+    /// The work for callers that the actor does or supervises. Absent for internal actors, and in live updates.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(test, ts(optional))]
+    pub work: Option<ActorWork>,
+    /// Name of the server to which the actor connects. Absent in live updates.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(test, ts(optional))]
+    pub server: Option<String>,
+    /// What is wrong with that server, unless the actor has stopped.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(test, ts(optional))]
+    pub server_trouble: Option<ServerTrouble>,
+}
+
+impl ActorReport {
+    /// The status for people: the trouble of the server replaces a status that looks healthy.
+    pub fn shown_status(&self) -> String {
+        match (self.status, self.server_trouble) {
+            (status, None) => status.to_string(),
+            (ActorStatus::Idle | ActorStatus::Busy, Some(trouble)) => trouble.to_string(),
+            (status, Some(trouble)) => format!("{status}, {trouble}"),
+        }
+    }
+
+    /// Sort key among the actors of one supervisor: troubled servers, then the work, then the path.
+    pub fn place_in_tree(&self) -> (bool, Reverse<Option<ActorWork>>, &ActorPath) {
+        (self.server_trouble.is_none(), Reverse(self.work), &self.path)
+    }
+}
+
+/// Work that actors do for callers. Lists show the last one first.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, ToSchema)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
+#[serde(rename_all = "snake_case")]
+pub enum ActorWork {
+    /// Calls that run long or wait for input.
+    Call,
+    /// MCP sessions.
+    Session,
+    /// A chat.
+    Conversation,
+    /// A connection to a server.
+    Server,
+}
+
+/// Why callers get no results from a server.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema, strum::Display)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
+#[serde(rename_all = "snake_case")]
+#[strum(serialize_all = "snake_case")]
+pub enum ServerTrouble {
+    /// The server fails its health checks.
+    Offline,
+    /// The server or one of its tools has a warning about failing calls.
+    Failing,
 }
 
 /// The last error of an actor.
@@ -261,6 +318,10 @@ pub struct ActorDetail {
     /// The messages in the mailbox, oldest first; at most 50.
     #[serde(default)]
     pub waiting_messages: Vec<WaitingMessage>,
+    /// What stops and what continues while the actor is suspended, in sentences.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(test, ts(optional))]
+    pub when_suspended: Option<String>,
 }
 
 /// A message in a mailbox, without its content.
@@ -311,7 +372,7 @@ pub struct ActorTree {
     /// The actor.
     #[serde(flatten)]
     pub report: ActorReport,
-    /// Supervised actors, by path.
+    /// Supervised actors: those of troubled servers, then the work for callers, then by path.
     #[schema(no_recursion)]
     pub children: Vec<ActorTree>,
 }
@@ -322,7 +383,9 @@ impl ActorTree {
         // Deepest first: by the time a parent is reached, all its children have been collected.
         reports.sort_by(|a, b| {
             let depth = |report: &ActorReport| report.path.as_str().matches('/').count();
-            depth(b).cmp(&depth(a)).then_with(|| a.path.cmp(&b.path))
+            depth(b)
+                .cmp(&depth(a))
+                .then_with(|| a.place_in_tree().cmp(&b.place_in_tree()))
         });
         let known: std::collections::HashSet<ActorPath> =
             reports.iter().map(|report| report.path.clone()).collect();

@@ -15,7 +15,7 @@ use crate::guard::GuardDefinition;
 use crate::language_model::{ModelApi, ModelPrices};
 use crate::limits::LimitDefinition;
 use crate::server::{ClearText, NewServer};
-use crate::text::quoted;
+use crate::text::{escaped, quoted};
 use crate::virtual_server::VirtualDefinition;
 
 /// The setup of a cluster. Each table has objects by their names.
@@ -340,9 +340,76 @@ pub struct SetupReport {
     /// Digest of the source, `prune`, `restore`, the meaning of the files, and the setup before the change.
     #[serde(default)]
     pub digest: String,
+    /// The report as `troupe apply` prints it.
+    #[serde(default)]
+    pub text: String,
 }
 
 impl SetupReport {
+    /// The report as lines of text.
+    pub fn in_words(&self, is_dry_run: bool) -> String {
+        let (mut text, mut counts) = (String::new(), [0; 3]);
+        let mut line = |line: String| text.extend([escaped(&line), "\n".to_owned()]);
+        for change in &self.changes {
+            let (kind, mark) = match change.action {
+                SetupAction::Add => (0, '+'),
+                SetupAction::Change => (1, '~'),
+                SetupAction::Remove => (2, '-'),
+            };
+            counts[kind] += 1;
+            let (table, name, mut fields) = (&change.table, &change.name, change.fields.iter().peekable());
+            let renamed = fields.next_if(|first| first.field == "name");
+            line(match renamed.and_then(|renamed| renamed.from.as_deref()) {
+                Some(old) => format!("> {table} {} -> {name}", old.trim_matches('"')),
+                None => format!("{mark} {table} {name}").trim_end().to_owned(),
+            });
+            for FieldChange { field, from, to } in fields {
+                line(match (from, to) {
+                    (Some(from), Some(to)) => format!("    ~ {field}: {from} -> {to}"),
+                    (None, to) => format!("    + {field}: {}", to.as_deref().unwrap_or_default()),
+                    (Some(from), None) => format!("    - {field}: {from}"),
+                });
+            }
+        }
+        if self.access != AccessImpact::default() {
+            self.access_by_group
+                .as_ref()
+                .unwrap_or(&self.access)
+                .in_words()
+                .lines()
+                .for_each(|impact| line(impact.to_owned()));
+        }
+        self.rights.iter().for_each(|right| line(right.clone()));
+        self.risks.iter().for_each(|risk| line(risk.to_string()));
+        self.access
+            .warnings
+            .iter()
+            .chain(&self.notes)
+            .for_each(|note| line(format!("note: {note}")));
+        for secret in &self.missing_secrets {
+            line(format!(
+                "missing secret: run `troupe secret set {}`",
+                quoted(secret.as_str())
+            ));
+        }
+        self.failed_expectations
+            .iter()
+            .for_each(|failed| line(format!("FAILED {failed}")));
+        if let Some(refusal) = self.refusal() {
+            line(format!("FAILED {refusal}"));
+        }
+        if !self.digest.is_empty() {
+            line(format!("digest: {}", self.digest));
+        }
+        let [added, changed, removed] = counts;
+        line(match is_dry_run {
+            _ if self.changes.is_empty() => "no changes".to_owned(),
+            true => format!("dry run: {added} to add, {changed} to change, {removed} to remove"),
+            false => format!("{added} added, {changed} changed, {removed} removed"),
+        });
+        text
+    }
+
     /// Advice with the options that a strict apply lacks, if it lacks any.
     pub fn refusal(&self) -> Option<String> {
         let options = self

@@ -176,10 +176,10 @@ test("a call record names the approver", async () => {
   });
   const page = await loggedIn(browser, node);
   await visit(page, "/access/calls?tool=delete_customer&outcome=answered");
-  await page.getByRole("button", { name: "delete_customer" }).first().click();
-  const details = page.getByRole("dialog", { name: "delete_customer" });
+  await page.getByRole("link", { name: "delete_customer" }).first().click();
+  const details = page.getByRole("region", { name: "Call", exact: true });
   await details.getByText("Approved by").waitFor();
-  await details.getByText("grace").waitFor();
+  await details.getByText("grace approved it").waitFor();
   assertNoComplaints(page, "an approved call");
 });
 

@@ -25,7 +25,7 @@ async function tasksMs(browser, page, work) {
 async function round(browser, node, id) {
   const page = await browser.newPage({ viewport: { width: 1360, height: 860 } });
   page.setDefaultTimeout(120_000);
-  await page.goto(await node.loginLink());
+  await page.goto((await node.loginLink()).replace("#/login", "#/chat"));
   await page.getByRole("button", { name: "What can you do?" }).waitFor();
   const opening = await tasksMs(browser, page, async () => {
     await page.evaluate((id) => (location.hash = `#/chat/${id}`), id);

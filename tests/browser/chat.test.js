@@ -74,7 +74,7 @@ test("the question about Tokyo is answered by the time server, with route and tr
 
   const correlation = (await article.getByRole("link", { name: "View trace" }).last().getAttribute("href")).split("/").at(-1);
   await article.getByRole("link", { name: "View trace" }).last().click();
-  await page.waitForURL(new RegExp(`/console/traces/${correlation}`));
+  await page.getByText(correlation).waitFor();
   await page.getByText(/conversation/).first().waitFor();
   await screenshot(page, "trace-tokyo");
   assertNoComplaints(page, "chat and trace");

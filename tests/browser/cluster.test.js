@@ -1,8 +1,9 @@
-// Console: two nodes seen from one of them; a node is invited, drained, undrained and removed.
+// Console: two nodes seen from one of them; a node is invited, drained, undrained and removed. Then four faults on three nodes.
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import { assertAccessible, assertAccessibleOnAllScreens, assertNoComplaints, launch, loggedIn } from "./support/browser.js";
-import { TroupeNode, eventually } from "./support/node.js";
+import { assertAccessible, assertAccessibleOnAllScreens, assertNoComplaints, DESKTOP, launch, loggedIn, open, visit } from "./support/browser.js";
+import { causeFourFaults } from "./support/faults.js";
+import { TroupeNode, assertEventually, eventually } from "./support/node.js";
 
 let alpha;
 let beta;
@@ -87,6 +88,7 @@ test("actors of the other node are seen, live, and reached", async () => {
   await page.getByText("on beta").waitFor();
   await page.getByRole("region", { name: "State" }).waitFor();
   await page.getByRole("button", { name: "Suspend" }).click();
+  await page.getByRole("dialog").getByRole("button", { name: "Suspend" }).click();
   await page.getByRole("button", { name: "Resume" }).waitFor();
   await page.goto(`${alpha.base}/#/console`);
   const warning = page.getByRole("listitem").filter({ hasText: "beta, node/registry: an operator suspended" });
@@ -123,4 +125,75 @@ test("a node is drained, undrained and removed after typing its name", async () 
   await eventually("beta gone", 60_000, async () => (await members()).length === 1);
   await page.getByRole("row").filter({ hasText: "beta" }).waitFor({ state: "detached" });
   assertNoComplaints(page, "draining and removing");
+});
+
+test("four faults are on the first page; each has its cause one click away, and its remedy two", async (t) => {
+  const nodes = [];
+  t.after(() => Promise.all(nodes.map((node) => node.stop())));
+  await TroupeNode.startCluster(nodes);
+  await causeFourFaults(nodes);
+  const page = await open(browser);
+  await page.goto(await nodes[0].loginLink());
+  const warnings = page.getByRole("region", { name: "Needs attention" }).getByRole("listitem");
+  const warning = (text) => warnings.filter({ hasText: text });
+  const calls = page.getByRole("table", { name: "Calls", exact: true });
+
+  async function assertInSight(locator) {
+    await assertEventually(async () => {
+      const { y, height } = await locator.boundingBox();
+      assert.ok(y >= 0 && y + height <= DESKTOP.height, `${locator} is outside of the screen`);
+    });
+  }
+  async function assertPage(name) {
+    await assertAccessibleOnAllScreens(page, `faults-${name}`);
+    await page.setViewportSize(DESKTOP);
+  }
+  /** From the Overview, one click leads to the cause, and the next one to the dialog of the remedy. */
+  async function follow(name, link, causes, remedy, dialog) {
+    await warning(name).getByRole("link", { name: link, exact: true }).click();
+    await page.waitForURL(/\/(servers|clients)\//);
+    for (const cause of causes) await cause.first().waitFor();
+    for (const onTop of [warning(name), remedy]) await assertInSight(onTop);
+    await assertPage(name);
+    await remedy.click();
+    await page.getByRole("dialog", { name: dialog }).waitFor();
+    await page.keyboard.press("Escape");
+    await visit(page, "/console");
+  }
+
+  for (const name of ["reports/wait_and_read", "billing/list_invoices", "nightly-batch", "old-laptop"]) await assertInSight(warning(name));
+  page.complaints = page.complaints.filter((complaint) => !complaint.includes("401")); // before the login
+  assert.equal(await warnings.count(), 4);
+  await assertInSight(page.getByRole("region", { name: "Worst first" }).getByRole("row").nth(1));
+  await page.getByRole("link", { name: "servers 1/3" }).waitFor();
+  await assertPage("overview");
+
+  const button = (name) => page.getByRole("button", { name, exact: true });
+  const tool = (name) => page.getByRole("table", { name: "Calls by tool" }).getByRole("row").filter({ hasText: name }).filter({ hasText: /100\s%/ });
+  await follow("wait_and_read", "Server", [tool("wait_and_read"), calls.getByText("cancelled")], button("Restart"), "Restart reports");
+  await follow("list_invoices", "Server", [tool("list_invoices"), calls.getByText("too many connections")], button("Edit"), "Edit billing");
+  await follow("nightly-batch", "nightly-batch", [page.getByRole("region", { name: "Limits", exact: true }).getByText("used up")], page.getByRole("link", { name: "Edit batch-daily" }), "Edit batch-daily");
+  await follow("old-laptop", "old-laptop", [page.getByText("The key old-laptop was revoked")], button("New key").first(), "Create key");
+
+  // Later successes do not hide the errors, and watching leaves no entry in the audit log.
+  const call = await nodes[0].mcp(nodes[0].key);
+  for (let count = 0; count < 5; count++) await call("billing__look_up");
+  await visit(page, "/registry/servers/billing");
+  await page.getByRole("heading", { name: "Latest calls without result" }).waitFor();
+  await assertEventually(async () => assert.equal(await calls.getByText("too many connections").count(), 5));
+  await visit(page, "/console/calls");
+  await calls.waitFor();
+  assert.deepEqual((await nodes[0].get("/api/v1/audit")).items.filter(({ action }) => action === "calls.read"), []);
+
+  await visit(page, "/registry?status=failing");
+  await page.getByRole("button", { name: "failing 2" }).waitFor();
+  await page.getByRole("row", { name: /^failing billing .* 125 20 / }).waitFor();
+  await page.getByText("2 of 2 servers").waitFor();
+  await assertPage("servers");
+
+  await visit(page, "/console");
+  await warning("list_invoices").getByRole("button", { name: "Dismiss" }).click();
+  await warning("list_invoices").waitFor({ state: "detached" });
+  await page.getByRole("link", { name: "servers 2/3" }).waitFor();
+  assertNoComplaints(page, "four faults");
 });

@@ -10,7 +10,7 @@ let node;
 let browser;
 
 before(async () => {
-  node = await TroupeNode.start();
+  node = await TroupeNode.startWith(() => ({ TROUPE_CALL_RECORDS_ARGUMENTS: "full" }));
   browser = await launch();
   await node.addServer("time", servers.time);
 });
@@ -45,8 +45,9 @@ test("the supervision tree shows every family, and leads to an actor", async () 
   const page = await loggedIn(browser, node);
   await page.goto(`${node.base}/#/console/supervision`);
   const tree = page.getByRole("group", { name: "Tree" });
-  await tree.getByRole("button", { name: "Actors below upstreams" }).click();
   await tree.getByRole("link", { name: "time", exact: true }).waitFor();
+  const names = await tree.getByRole("link").allInnerTexts();
+  assert.deepEqual(names.filter((name) => !name.startsWith(".") && !name.includes("@")).slice(0, 5), ["upstreams", "time", "conversations", "sessions", "parking"]);
   const { items } = await node.get("/api/v1/actors");
   assert.ok(items.length > 10, `only ${items.length} actors`);
   await screenshot(page, "console-supervision");
@@ -72,6 +73,8 @@ test("a suspended actor lets in one message at a time", async () => {
   const page = await loggedIn(browser, node);
   await openActor(page);
   await page.getByRole("button", { name: "Suspend" }).click();
+  await page.getByRole("dialog").getByText("Messages to this actor wait").waitFor();
+  await page.getByRole("dialog").getByRole("button", { name: "Suspend" }).click();
   await page.getByRole("button", { name: "Resume" }).waitFor();
   await eventually("the registry suspended", 60_000, async () => (await report()).status === "suspended");
   const { handled } = await report();
@@ -88,6 +91,25 @@ test("a suspended actor lets in one message at a time", async () => {
   await page.getByRole("button", { name: "Suspend" }).waitFor();
   await Promise.allSettled(added); // on a slow machine, they have timed out
   assertNoComplaints(page, "suspend and resume");
+});
+
+test("the actor of a server says that its suspension stops no calls, and it stops none", async () => {
+  const page = await loggedIn(browser, node);
+  await page.goto(`${node.base}/#/console/actors/node%2Fupstreams%2Ftime`);
+  await page.getByRole("button", { name: "Suspend" }).click();
+  const words = /Calls pass no mailbox, so they continue.*To stop calls, disable the server/;
+  const dialog = page.getByRole("dialog", { name: "Suspend time" });
+  await dialog.getByText(words).waitFor();
+  assert.equal(await dialog.getByRole("link", { name: "Open time" }).getAttribute("href"), "#/registry/servers/time");
+  await assertAccessible(page, "the question before a suspension");
+  await screenshot(page, "console-suspend-confirm");
+  await dialog.getByRole("button", { name: "Suspend" }).click();
+  await page.getByRole("region", { name: "Waiting messages" }).getByText(words).waitFor();
+  const answer = await node.send("POST", "/api/v1/servers/time/tools/get_current_time/call", { arguments: { timezone: "Asia/Tokyo" } });
+  assert.match(JSON.stringify(answer), /Tokyo/);
+  await page.getByRole("button", { name: "Resume", exact: true }).click();
+  await page.getByRole("button", { name: "Suspend" }).waitFor();
+  assertNoComplaints(page, "a suspended server");
 });
 
 test("an actor is restarted and killed after typing its name, and comes back with its state", async () => {
@@ -114,6 +136,7 @@ test("a trace is read as a waterfall", async () => {
   const answer = await node.cli("ask", "what time is it in Tokyo?");
   const page = await loggedIn(browser, node);
   await page.goto(`${node.base}/#/console/traces/${answer.correlation_id}`);
+  await page.waitForURL(/\/console\/calls\//); // the trace has one call
   const waterfall = page.getByRole("region", { name: "Waterfall" });
   await waterfall.waitFor();
   const steps = waterfall.getByRole("button", { pressed: false });
@@ -164,8 +187,40 @@ test("calls are grouped, filtered and limited to a period by dragging", async ()
   await page.mouse.move(x + 90, y + 20, { steps: 3 });
   await page.mouse.up();
   await page.waitForURL(/period=\d+&until=/);
-  await page.getByText("No calls in this period").waitFor();
+  // The chart begins with the first call, so the chosen part may include the failed one.
+  const chosen = new URLSearchParams(page.url().split("?")[1]);
+  const [{ at }] = (await node.get("/api/v1/call-records?server=time&outcome=tool_error")).items;
+  const agoMs = Date.parse(chosen.get("until")) - Date.parse(at);
+  assert.ok(Number(chosen.get("period")) < 3_600, page.url());
+  await (agoMs > 0 && agoMs <= chosen.get("period") * 1000 ? calls : page.getByText("No calls in this period")).waitFor();
   assertNoComplaints(page, "calls");
+});
+
+test("a call is made again from its page, but never with a masked value", async () => {
+  const calls = async () => (await node.get("/api/v1/call-records?tool=convert_time")).items;
+  const sent = { source_timezone: "Europe/Oslo", time: "12:00", target_timezone: "Asia/Tokyo", password: "hunter2" };
+  await node.send("POST", "/api/v1/servers/time/tools/convert_time/call", { arguments: sent });
+  const page = await loggedIn(browser, node);
+  await page.goto(`${node.base}/#/console/calls/${(await calls())[0].id}`);
+  await page.getByText("The server answered the call.").waitFor();
+  await page.getByRole("region", { name: "Waterfall" }).waitFor();
+  await screenshot(page, "console-call");
+  await assertAccessible(page, "a call");
+
+  await page.getByRole("link", { name: "Call again" }).click();
+  await page.getByText("with your own rights").waitFor();
+  assert.match(page.url(), /\/servers\/time\/tools\?use=convert_time$/);
+  const json = page.getByLabel("Arguments as JSON");
+  assert.deepEqual(JSON.parse(await json.inputValue()), { ...sent, password: "[masked]" });
+  await page.getByRole("button", { name: "Call tool" }).click();
+  await page.getByText("Replace or remove each [masked] value").waitFor();
+  await assertAccessible(page, "a call to repeat");
+  assert.equal((await calls()).length, 1);
+  await json.fill(JSON.stringify(sent));
+  await page.getByRole("button", { name: "Call tool" }).click();
+  await page.getByRole("heading", { name: "Result" }).waitFor();
+  assert.equal((await calls()).length, 2);
+  assertNoComplaints(page, "calling again");
 });
 
 test("an installed feature cannot be installed again", async () => {

@@ -62,7 +62,7 @@ test("the first page names the failing server, its message, its client and the s
   const page = await asOperator(nodes[0]);
   await visit(page, "/console");
   const attention = page.getByRole("region", { name: "Needs attention" });
-  const expected = [/billing: 80 % of calls failed .* \(8 of 10\), all from nightly-batch: “database error: too many connections”/, /reports\/quarterly_report takes/];
+  const expected = [/billing\/list_invoices: 100 % of calls failed .* \(8 of 8\), all from nightly-batch: “database error: too many connections”/, /reports\/quarterly_report takes/];
   for (const viewport of [DESKTOP, PHONE]) {
     await page.setViewportSize(viewport);
     for (const warning of [...expected.map((text) => attention.getByText(text)), page.getByRole("link", { name: /^\d+ warnings/ })]) {
@@ -76,7 +76,9 @@ test("the first page names the failing server, its message, its client and the s
     for (const warning of expected) assert.match(status, warning);
   }
 
-  await attention.getByRole("link", { name: "Calls" }).first().click();
+  await attention.getByRole("listitem").filter({ hasText: expected[0] }).getByRole("link", { name: "Server" }).click();
+  await page.getByRole("link", { name: "All calls" }).click();
+  await page.getByRole("heading", { name: "Calls, newest first" }).waitFor();
   const rows = page.getByRole("table", { name: "Calls" }).getByRole("row");
   await assertEventually(async () => assert.equal(await rows.filter({ hasText: "too many connections" }).count(), 8));
   await assertAccessibleOnAllScreens(page, "busy-calls");
@@ -92,6 +94,30 @@ test("the first page names the failing server, its message, its client and the s
   await attention.getByRole("button", { name: "Mark as expected" }).click();
   await attention.getByText(expected[1]).waitFor({ state: "detached" });
   assertNoComplaints(page, "the overview");
+});
+
+test("the actor pages begin with the failing server, which is not green", async () => {
+  const page = await asOperator(nodes[0]);
+  const assertFailing = async (place) => {
+    assert.match(await place.getByText("failing", { exact: true }).getAttribute("class"), /text-bad/);
+    assert.equal(await place.locator(".text-ok").count(), 0);
+    assert.equal(await place.getByRole("link", { name: "Open server billing" }).getAttribute("href"), "#/registry/servers/billing");
+  };
+  await visit(page, "/console/actors");
+  assert.equal(await page.getByRole("table", { name: "Kinds" }).getByRole("link").first().innerText(), "upstream");
+  const first = page.getByRole("table", { name: "Actors" }).getByRole("row").nth(1);
+  await assertFailing(first);
+  await assertAccessibleOnAllScreens(page, "busy-actors");
+  await first.getByRole("link", { name: /upstreams\/billing/ }).click();
+  await page.getByRole("region", { name: "State" }).waitFor();
+  await assertFailing(page.locator("header").filter({ hasText: "upstreams" }));
+
+  const { items } = await nodes[0].get("/api/v1/actors");
+  assert.deepEqual([items[0].server, items[0].server_trouble], ["billing", "failing"]);
+  await visit(page, `/console/actors?view=tree&node=${items[0].node}`);
+  await assertFailing(page.getByRole("group", { name: "Tree" }).locator("li li").first());
+  await assertAccessibleOnAllScreens(page, "busy-tree");
+  assertNoComplaints(page, "the actor of a failing server");
 });
 
 test("no node keeps an argument or a secret that an error message quotes", async () => {
@@ -145,6 +171,7 @@ test("a killed node is reported with the numbers of the call records, and its pa
   await screenshot(page, "failover");
   await assertAccessible(page, "a failover");
   await visit(page, `/console/traces/${repeated[0].correlation_id}`);
+  await page.waitForURL(new RegExp(`/console/calls/${repeated[0].id}$`));
   await page.locator("main header").getByText("answered").waitFor();
   await page.getByText(`${name} failed during the call; the call was repeated`).waitFor();
   await assertAccessibleOnAllScreens(page, "repeated-call");
@@ -189,7 +216,7 @@ test("the webhook gets each event signed, and a failover once with its final num
     assert.equal(request["webhook-signature"], `v1,${createHmac("sha256", PASSWORD).update(signed).digest("base64")}`);
   }
   const texts = items.map(({ text }) => text);
-  for (const once of ["gamma joined the cluster.", "admin added the server billing.", "Calls to billing began to fail, mostly those of nightly-batch."]) {
+  for (const once of ["gamma joined the cluster.", "admin added the server billing.", "Calls to billing/list_invoices began to fail, mostly those of nightly-batch."]) {
     assert.equal(texts.filter((text) => text === once).length, 1, texts.join("\n"));
   }
 });

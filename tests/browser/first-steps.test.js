@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
-import { assertAccessibleOnAllScreens, assertNoComplaints, launch, loggedIn, open, visit } from "./support/browser.js";
+import { assertAccessibleOnAllScreens, assertNoComplaints, launch, loggedIn, open, PHONE, visit } from "./support/browser.js";
 import { assertEventually, servers, TroupeNode } from "./support/node.js";
 
 let node;
@@ -26,10 +26,39 @@ test("a login link works in a tab that shows the sign-in page", async () => {
   await page.getByLabel("Key").waitFor();
   await page.goto(await node.loginLink());
   await page.getByRole("navigation", { name: "Main" }).waitFor();
+  await page.waitForURL(/#\/console$/);
+});
+
+for (const [role, home] of Object.entries({ admin: "console", operator: "console", user: "chat" })) {
+  test(`the role ${role} lands in the ${home}, and sees how to connect a client`, async () => {
+    const { id, key } = await node.send("POST", "/api/v1/keys", { name: `landing-${role}`, role });
+    const page = await loggedIn(browser, node, { route: "/", viewport: PHONE }, key);
+    await page.waitForURL(`${node.base}/#/${home}`);
+    await page.goto(node.base);
+    await page.waitForURL(`${node.base}/#/${home}`);
+    // With Approvals, the bar is at its fullest.
+    await visit(page, "/approvals");
+    for (const control of await page.getByRole("banner").locator("a:visible, button:visible").all()) {
+      const { x, width } = await control.boundingBox();
+      assert.ok(x >= 0 && x + width <= PHONE.width, await control.innerText());
+    }
+    await page.getByRole("banner").getByRole("link", { name: "Connect a client" }).click();
+    await page.getByRole("heading", { name: "Connect a client" }).waitFor();
+    // A key that was used would tick a step.
+    await page.close();
+    await node.cli("key", "revoke", id);
+  });
+}
+
+test("a login code leaves the address of any page, and the chat says what it can do without a model", async () => {
+  const page = await loggedIn(browser, node);
+  await page.waitForURL(/#\/chat$/);
+  await page.getByText("Without a language model, Troupe understands").waitFor();
+  await page.getByPlaceholder("Sums, dates, files, tools").waitFor();
 });
 
 test("a client is connected with a copied configuration, and its step gets a tick", async () => {
-  const page = await loggedIn(browser, node);
+  const page = await loggedIn(browser, node, { route: "/" });
   const steps = page.getByRole("region", { name: "First steps" }).getByRole("listitem");
   const done = async () => (await steps.filter({ has: page.getByLabel("done") }).allInnerTexts()).map((text) => text.trim());
   await steps.nth(4).waitFor();
@@ -72,6 +101,15 @@ test("Ctrl K leads to servers, nodes and tools, and Back keeps a search", async 
     await page.getByRole("dialog").waitFor({ state: "detached" });
     await page.goBack();
     await assertEventually(async () => assert.equal(await page.getByRole("searchbox", { name: /servers/ }).inputValue(), "bill"));
+  }
+  for (const action of ["add server", "new key", "invite user"]) {
+    await page.keyboard.press("Control+k");
+    await page.getByRole("combobox", { name: "Name" }).fill(action);
+    await page.keyboard.press("Enter");
+    await page.getByRole("dialog", { name: "Go to" }).waitFor({ state: "detached" });
+    await page.getByRole("dialog").waitFor();
+    await page.keyboard.press("Escape");
+    await page.getByRole("dialog").waitFor({ state: "detached" });
   }
   await press(page, "Go to");
   await page.getByRole("option", { name: "Audit log" }).waitFor();

@@ -1,5 +1,6 @@
-// Objects from setup files, the matrix, rules with names, and the pages of owners and auditors.
+// The page of setup files, their objects, the matrix, rules with names, and the pages of owners and auditors.
 import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
 import { assertAccessibleOnAllScreens, assertNoComplaints, launch, loggedIn, visit } from "./support/browser.js";
@@ -99,9 +100,61 @@ describe("setup", () => {
     await page.getByRole("link", { name: "Access rules" }).click();
     await page.getByRole("row", { name: /no-hurry/ }).waitFor();
     assert.equal(await page.getByRole("button", { name: /^(Edit|Remove|Add rule)/ }).count(), 0);
-    await page.getByRole("link", { name: "Call records" }).click();
     await page.getByRole("link", { name: "Audit log" }).click();
     await page.getByText("setup.apply").waitFor();
+    await page.getByRole("link", { name: "Console", exact: true }).click();
+    await page.getByRole("link", { name: "Export as JSON lines" }).waitFor();
+    assert.deepEqual(await page.getByRole("navigation", { name: "Console" }).getByRole("link").allInnerTexts(), ["Calls"]);
     assertNoComplaints(page);
+  });
+
+  const choose = (page, files) =>
+    page.locator("input[type=file]").setInputFiles(Object.entries(files).map(([name, text]) => ({ name, mimeType: "text/plain", buffer: Buffer.from(text) })));
+  const groups = async () => (await node.get("/api/v1/groups")).items.map(({ name }) => name);
+
+  test("a file is applied only as its plan has shown, and removes only on request", async () => {
+    const page = await loggedIn(browser, node, { route: "/settings/setup" });
+    const [plan, applied] = ["Plan", "Applied"].map((name) => page.getByRole("status", { name }));
+    await choose(page, { "team.toml": "[groups.support]\n[users.grace]\n" });
+    await plan.getByText("dry run: 2 to add, 0 to change, 0 to remove").waitFor();
+    await node.send("POST", "/api/v1/groups", { name: "meanwhile" });
+    await press(page, "Apply this plan");
+    await page.getByRole("alert").getByText("review a new dry run").waitFor();
+    assert.ok(!(await groups()).includes("support"));
+    page.complaints = page.complaints.filter((complaint) => !complaint.includes("Failed to load resource"));
+    await press(page, "Show plan");
+    await press(page, "Apply this plan");
+    await applied.getByText("2 added, 0 changed, 0 removed").waitFor();
+
+    await node.send("POST", "/api/v1/keys", { name: "grace", role: "user", user: "grace" });
+    await choose(page, { "team.toml": "[groups.support]\n" });
+    await plan.getByText("no changes").waitFor();
+    await page.getByLabel("--prune").check();
+    await plan.waitFor({ state: "detached" });
+    await press(page, "Show plan");
+    await plan.getByText("risk (destroys): users grace").waitFor();
+    await assertAccessibleOnAllScreens(page, "settings-setup");
+    await press(page, "Apply this plan with its risks");
+    await applied.getByText("0 added, 0 changed, 1 removed").waitFor();
+    assertNoComplaints(page);
+  });
+
+  test("a planner exports and plans, and faulty files are refused", async () => {
+    await node.send("POST", "/api/v1/setup", { source: "ci", files: [{ name: "ci.toml", text: 'groups.ci = { plans = true }\nusers.pia = { groups = ["ci"] }' }] });
+    const { key } = await node.send("POST", "/api/v1/keys", { name: "pia", role: "user", user: "pia" });
+    const page = await loggedIn(browser, node, undefined, key);
+    await page.getByRole("link", { name: "Settings" }).click();
+    const [download] = await Promise.all([page.waitForEvent("download"), press(page, "Download the setup")]);
+    assert.equal(readFileSync(await download.path(), "utf8"), (await node.get("/api/v1/setup")).text);
+    await choose(page, { "latin.toml": [0x23, 0xfc] });
+    await page.getByRole("alert").getByText("latin.toml is a folder, or is not UTF-8").waitFor();
+    await choose(page, { "typo.toml": "\n[groups" });
+    await page.getByRole("alert").getByText("typo.toml:2:").waitFor();
+    await choose(page, { "a.toml": "[groups.a]", "b.toml": "[groups.b]" });
+    await page.getByText("a.toml, b.toml").waitFor();
+    await page.getByLabel("Source", { exact: true }).fill("letters");
+    await press(page, "Show plan");
+    await page.getByText("dry run: 2 to add").waitFor();
+    assert.equal(await page.getByRole("button", { name: /^Apply/ }).count(), 0);
   });
 });

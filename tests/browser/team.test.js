@@ -6,7 +6,7 @@ import { assertAccessibleInBothThemes, assertAccessibleOnAllScreens, assertNoCom
 import { longTest } from "./support/long.js";
 import { TroupeNode, assertEventually, eventually, servers } from "./support/node.js";
 
-const PAGES = { users: "", groups: "/groups", keys: "/keys", rules: "/rules", limits: "/limits", calls: "/calls", audit: "/audit" };
+const PAGES = { users: "", groups: "/groups", keys: "/keys", rules: "/rules", limits: "/limits", audit: "/audit" };
 
 let node;
 let browser;
@@ -264,9 +264,8 @@ test("a limit and a budget are added, and the list shows their usage", async () 
   await row(page, "spending").getByText("cost of 20 per month for each user").waitFor();
   assert.equal(await callTool("echo", { message: "three" }, botKey), 200);
   await row(page, "spending").getByText("report-bot: 0.5 of 20", { exact: true }).waitFor();
-  await page.getByLabel("Show the usage of").selectOption("report-bot");
+  await page.getByRole("link", { name: "report-bot: 0.5 of 20" }).click();
   await page.getByRole("table", { name: "Limits of report-bot" }).getByText("19.5", { exact: true }).waitFor();
-  await page.getByLabel("Show the usage of").selectOption("");
   assertNoComplaints(page, "managing limits");
 });
 
@@ -276,23 +275,23 @@ test("call records are searched, opened and exported", async () => {
     return items.length === 3;
   });
   const page = await loggedIn(browser, node);
-  await visit(page, "/access");
-  await act(page, "report-bot", "Call records");
-  const panel = page.getByRole("region", { name: "Call records" });
+  await visit(page, "/access/calls?caller=report-bot");
+  const panel = page.getByRole("main");
   await row(panel, "echo").first().waitFor();
   assert.equal(await panel.getByLabel("User or key").inputValue(), "report-bot");
   await panel.getByLabel("Outcome").selectOption("refused");
+  await page.waitForURL(/outcome=refused/);
+  await panel.getByLabel("Period").selectOption("30d");
+  await page.waitForURL(/period=30d/);
   await panel.getByLabel("Tool", { exact: true }).fill("everything__get-sum");
-  await panel.getByLabel("Time").selectOption("24h");
-  await panel.getByRole("button", { name: "Search" }).click();
+  await panel.getByRole("button", { name: "Search", exact: true }).click();
   await page.waitForURL(/tool=everything__get-sum/);
   await row(panel, "echo").first().waitFor({ state: "detached" });
-  await panel.getByRole("button", { name: "get-sum" }).click();
-  const details = page.getByRole("dialog", { name: "get-sum" });
-  await details.getByText("Access rule").waitFor();
-  await assertAccessibleInBothThemes(page, "the details of a call");
+  await panel.getByRole("link", { name: "get-sum" }).click();
+  await page.getByText(/Troupe refused the call, because access rule/).waitFor();
+  await assertAccessibleInBothThemes(page, "the page of a call");
   await screenshot(page, "team-call");
-  await details.getByRole("button", { name: "Close" }).last().click();
+  await page.goBack();
 
   const download = page.waitForEvent("download");
   await panel.getByRole("link", { name: "Export as JSON lines" }).click();
@@ -305,6 +304,43 @@ test("call records are searched, opened and exported", async () => {
   await row(panel, "echo").first().waitFor();
   await row(panel, "get-sum").first().waitFor({ state: "detached" });
   assertNoComplaints(page, "searching call records");
+});
+
+test("the page of a client shows why it is refused, and leads to the remedy", async () => {
+  await node.cli("user", "add", "nightly", "--program");
+  const { key } = await node.send("POST", "/api/v1/keys", { name: "cron", role: "user", user: "nightly" });
+  await node.cli("limit", "set", "once", "--calls", "1/day", "--user", "nightly");
+  assert.equal(await callTool("echo", { message: "one" }, key), 200);
+  assert.equal(await callTool("echo", { message: "two" }, key), 429);
+  const page = await loggedIn(browser, node);
+  await visit(page, "/access/keys");
+  await page.getByRole("link", { name: "cron", exact: true }).click();
+  await page.getByRole("heading", { name: "nightly", level: 1 }).waitFor();
+  await page.locator("tr[aria-current]", { hasText: "cron" }).waitFor();
+  await row(page, "once").getByText("used up").waitFor();
+  await page.getByRole("region", { name: "Who may use what" }).getByRole("link", { name: "everything", exact: true }).waitFor();
+  await page.getByRole("region", { name: "Causes" }).getByText("T4013").waitFor();
+  await assertAccessibleOnAllScreens(page, "team-client");
+  await page.getByRole("link", { name: "Edit once" }).click();
+  await page.getByRole("dialog", { name: "Edit once" }).getByRole("button", { name: "Cancel" }).click();
+  await page.locator("tr[aria-current]", { hasText: "once" }).waitFor();
+
+  await node.cli("key", "revoke", "cron");
+  await visit(page, "/access/clients/cron");
+  await page.getByText("The key cron was revoked").waitFor();
+  await assertAccessibleInBothThemes(page, "the page of a revoked key");
+  await page.getByRole("button", { name: "New key" }).click();
+  const dialog = page.getByRole("dialog", { name: "Create key" });
+  assert.equal(await dialog.getByLabel("Name", { exact: true }).inputValue(), "cron");
+  assert.equal(await dialog.getByLabel("Owner").inputValue(), "nightly");
+  await dialog.getByRole("button", { name: "Cancel" }).click();
+
+  await visit(page, "/console/events");
+  await page.getByRole("link", { name: "admin set a limit: once." }).click();
+  await page.locator("tr[aria-current]", { hasText: "once" }).waitFor();
+  assertNoComplaints(page, "the page of a client");
+  await node.cli("limit", "remove", "once");
+  await node.cli("user", "remove", "nightly");
 });
 
 longTest("the filled pages fit on every screen", async () => {

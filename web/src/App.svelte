@@ -1,6 +1,7 @@
 <script lang="ts">
   import Router, { replace, router } from "svelte-spa-router";
   import { isBelow } from "$lib/manual/addresses";
+  import { param, setParams } from "$lib/query";
   import { askedFor, CONSENT, session } from "$lib/session.svelte";
   import Loading from "./components/Loading.svelte";
   import Shell from "./components/Shell.svelte";
@@ -9,16 +10,19 @@
   import ConsentPage from "./routes/ConsentPage.svelte";
   import Login from "./routes/Login.svelte";
 
-  session.load().then(() => {
-    const location = session.me && askedFor.take();
-    // An identity provider returns the browser to the start page. Any other address is a newer request.
-    if (location && router.location === "/") replace(location);
+  // An identity provider returns the browser to the bare address. Any other address is a newer request.
+  session.load().then(() => session.me && router.location !== "/" && askedFor.take());
+  $effect(() => {
+    if (!session.me || router.location === "/login") return;
+    if (router.location === "/") void replace(askedFor.take() ?? session.home);
+    // Every page accepts a login code, which must not stay in the history.
+    else if (param("code")) setParams({ code: "" });
   });
 </script>
 
 {#if router.location === CONSENT && window.top !== window.self}
   <!-- A page around the frame could disguise the buttons. -->
-{:else if !session.known}
+{:else if !session.known || (session.me && router.location === "/")}
   <div class="grid h-full place-items-center"><Loading label="Loading" /></div>
 {:else if session.me === null && isBelow(router.location, "/manual")}
   <main class="h-full"><Router routes={publicRoutes} /></main>

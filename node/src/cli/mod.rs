@@ -33,7 +33,7 @@ use troupe_assistant::documents::parser_process;
 use troupe_client::access::{self, approval, audit, guard, key, limit, user};
 use troupe_client::assistant::{ask, document, language_model, screen};
 use troupe_client::client::Client;
-use troupe_client::cluster::{actor, call, event, log, node, record, status};
+use troupe_client::cluster::{actor, call, event, log, node, record, status, warning};
 use troupe_client::error::CliError;
 use troupe_client::mcp_clients::{client_config, connect};
 use troupe_client::output::Output;
@@ -82,6 +82,9 @@ enum Command {
     Stop(stop::StopArgs),
     /// Show what needs attention, then the status of the node and its cluster.
     Status,
+    /// Dismiss warnings about calls.
+    #[command(subcommand)]
+    Warning(warning::WarningCommand),
     /// Show the latest lines of the node's log.
     ///
     /// The node keeps its last 2,000 lines in memory; administrators can read them. The node's standard error has the
@@ -329,6 +332,7 @@ async fn ask_node(target: &Target, command: Command, output: Output) -> Result<E
     let client = Client::find(target)?;
     let outcome = match command {
         Command::Status => status::run(&client, output).await,
+        Command::Warning(command) => warning::run(&client, command, output).await,
         Command::Log(args) => log::run(&client, args, output).await,
         Command::Server(command) => server::run(&client, &NodeReaders, *command, output).await,
         Command::Export(_) => setup::export(&client, output).await,

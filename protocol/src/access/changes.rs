@@ -4,6 +4,10 @@ use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
 use super::{NewAccessRule, RuleCaller, RuleId};
+use crate::text::escaped;
+
+/// Maximum number of names in one line. `--dry-run --json` prints all.
+const NAMES_SHOWN_MAX: usize = 20;
 
 /// Access to servers that have no allow rule.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
@@ -60,6 +64,60 @@ pub struct AccessImpact {
     pub existing_rule: Option<RuleId>,
 }
 
+impl AccessImpact {
+    /// The impact as lines of text.
+    pub fn in_words(&self) -> String {
+        let mut lines = Vec::new();
+        if !self.closed.is_empty() {
+            lines.push(format!(
+                "closes {}: only calls that an allow rule covers are permitted",
+                listed(&self.closed)
+            ));
+        }
+        if !self.opened.is_empty() {
+            lines.push(format!(
+                "opens {} to every user: no allow rule is left",
+                listed(&self.opened)
+            ));
+        }
+        for (verb, all) in [("gain", &self.gains), ("lose", &self.losses)] {
+            lines.extend(all.iter().map(
+                |AffectedCalls {
+                     callers,
+                     servers,
+                     calls,
+                 }| {
+                    let ending = if callers.len() == 1 { "s" } else { "" };
+                    format!(
+                        "{} {verb}{ending} at {}: {}",
+                        listed(callers),
+                        listed(servers),
+                        escaped(calls)
+                    )
+                },
+            ));
+        }
+        if self.gains.is_empty() && self.losses.is_empty() {
+            lines.push("no current user or key gains or loses access".to_owned());
+        }
+        lines.join("\n")
+    }
+}
+
+/// The first names, and the number of the others.
+pub fn listed<T: ToString>(names: &[T]) -> String {
+    let shown: Vec<String> = names
+        .iter()
+        .take(NAMES_SHOWN_MAX)
+        .map(ToString::to_string)
+        .collect();
+    let shown = escaped(&shown.join(", "));
+    match names.len().saturating_sub(NAMES_SHOWN_MAX) {
+        0 => shown,
+        more => format!("{shown} and {more} more"),
+    }
+}
+
 /// Callers, and the calls that a change permits or denies to each of them.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[cfg_attr(test, derive(ts_rs::TS), ts(export))]
@@ -80,6 +138,10 @@ pub struct AccessMatrix {
     pub servers: Vec<String>,
     /// One row for each caller.
     pub rows: Vec<AccessRow>,
+    /// For each row and server: up to five rules that apply to the caller, deny rules first. If allow rules for other callers
+    /// close the server, these come last.
+    #[serde(default)]
+    pub rules: Vec<Vec<Vec<RuleId>>>,
     /// Parts that are missing.
     pub warnings: Vec<String>,
 }

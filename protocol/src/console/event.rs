@@ -24,6 +24,11 @@ pub struct ClusterEvent {
     pub subject: String,
     /// The event in sentences.
     pub text: String,
+    /// What a change added or changed, such as `server/shop`, `virtual/desk`, `limit/few` or `guard/cards`. An access rule
+    /// is `access/` and its name, if it has one. Only administrators and auditors get limits, guards and rules.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(test, ts(optional))]
+    pub object: Option<String>,
     /// The report of a failover.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[cfg_attr(test, ts(optional))]

@@ -20,15 +20,18 @@ pub struct CallHistoryQuery {
     pub server: Option<String>,
     /// Name of the tool at its server.
     pub tool: Option<String>,
-    /// Name of the API key or account.
+    /// Name of the API key or account. For administrators and auditors, `user:NAME` stands for all those of a user.
     pub client: Option<String>,
+    /// If there are any: the names of which the client must have one. Set by the node.
+    #[serde(skip)]
+    pub clients: Vec<String>,
     /// ID of the node that received the calls.
     pub node: Option<NodeId>,
     /// Outcome of the calls.
     pub outcome: Option<CallRecordOutcome>,
 }
 
-/// The calls of all nodes in a period. Groups with the most failed calls come first, then the slowest.
+/// The calls of all nodes in a period. Groups with the most calls without a result come first, then the slowest.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, ToSchema)]
 #[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct CallHistory {
@@ -36,6 +39,10 @@ pub struct CallHistory {
     pub since: Timestamp,
     /// End of the last step, or the current time.
     pub until: Timestamp,
+    /// Start of the oldest step of the whole history; absent before the first call.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(test, ts(optional))]
+    pub first_call_at: Option<Timestamp>,
     /// Length of a step in seconds.
     pub step_s: u32,
     /// All calls.
@@ -65,6 +72,10 @@ pub struct CallTotals {
     /// Number of calls with the outcome `refused`.
     #[cfg_attr(test, ts(type = "number"))]
     pub refused: u64,
+    /// Number of calls with the outcome `cancelled`.
+    #[serde(default)]
+    #[cfg_attr(test, ts(type = "number"))]
+    pub cancelled: u64,
     /// Median duration in milliseconds.
     pub p50_ms: Option<f64>,
     /// 95th percentile of the duration in milliseconds.

@@ -75,6 +75,9 @@ pub struct ServerPlace {
     pub name: String,
     /// Result of the server's health checks.
     pub status: HealthStatus,
+    /// Whether the server or one of its tools has the warning `calls_failing`.
+    #[serde(default)]
+    pub is_failing: bool,
     /// The node that runs the server's process; none if several nodes connect to the server.
     pub node: Option<NodeId>,
 }
@@ -88,12 +91,28 @@ pub struct Attention {
     pub warning: Warning,
     /// The node, unless the warning applies to the whole cluster.
     pub node: Option<NodeId>,
-    /// The slow tool.
+    /// The failing or slow tool, if the warning is about one tool.
     pub tool: Option<String>,
     /// Median duration of the slow tool, in milliseconds.
     pub duration_ms: Option<u32>,
     /// The client that made most of the failed calls.
     pub client: Option<String>,
+    /// ID of a warning about calls, with which a person can dismiss it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(test, ts(optional))]
+    pub id: Option<String>,
+    /// At most five of the refused clients, the most refused first.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[cfg_attr(test, ts(optional, as = "Option<Vec<String>>"))]
+    pub clients: Vec<String>,
+    /// Error code of most of the calls.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(test, ts(optional))]
+    pub cause: Option<String>,
+    /// Time of the first call that led to the warning.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(test, ts(optional))]
+    pub since: Option<Timestamp>,
 }
 
 impl From<Warning> for Attention {
@@ -104,6 +123,10 @@ impl From<Warning> for Attention {
             tool: None,
             duration_ms: None,
             client: None,
+            id: None,
+            clients: Vec::new(),
+            cause: None,
+            since: None,
         }
     }
 }
@@ -112,9 +135,10 @@ impl From<Warning> for Attention {
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, ToSchema)]
 #[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct ActorSummary {
-    /// The running actors that match, by node and kind.
+    /// The running actors that match, by node and kind: the work for callers first, then the most numerous.
     pub kinds: Vec<ActorKindTotals>,
-    /// At most 50 of the actors that match: those with problems first, then the busiest.
+    /// At most 50 of the actors that match: those of troubled servers, other problems, the work for callers, the busiest.
+    /// With `parent`, these are in the order of the tree.
     pub actors: Vec<ActorReport>,
     /// Number of actors that match, including stopped ones.
     pub matching: u32,

@@ -239,6 +239,12 @@ fn private_pieces(transport: &Transport) -> Vec<String> {
         let words = text.split(|c| !is_part(c)).map(|word| word.trim_matches('-'));
         pieces.extend([text.as_str(), value].into_iter().chain(words));
     }
+    // Without its folder, a path would read as another one. The program's name alone stays visible.
+    if let Transport::Stdio { command, .. } = transport
+        && Audience::program(command) != command.as_str()
+    {
+        pieces.insert(command.as_str());
+    }
     let is_private = |piece: &&str| {
         let is_plain = PLAIN_WORDS.contains(&piece.trim());
         piece.chars().count() >= HIDDEN_CHARS_MIN && !is_plain
@@ -387,6 +393,15 @@ mod tests {
         assert_eq!(
             Audience::Others.message("no route /VALUE2/mcp on host.example for VALUE 3", Some(&address)),
             "no route [hidden] on host.example for [hidden]"
+        );
+    }
+
+    #[test]
+    fn the_path_of_a_command_is_hidden_as_a_whole() {
+        let said = r#"command "/opt/secret-folder/npx" was not found; install npx"#;
+        assert_eq!(
+            Audience::Others.message(said, Some(&stdio(&[]))),
+            r#"command "[hidden]" was not found; install npx"#
         );
     }
 

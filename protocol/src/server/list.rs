@@ -53,6 +53,9 @@ pub struct ServerSummary {
     pub enabled: bool,
     /// Status of the server.
     pub status: HealthStatus,
+    /// Whether the server or one of its tools has the warning `calls_failing`.
+    #[serde(default)]
+    pub is_failing: bool,
     /// Round-trip time of the last health check in milliseconds.
     pub latency_ms: Option<f64>,
     /// Uptime as a part of the observed time in the last 24 hours, from 0 to 1.

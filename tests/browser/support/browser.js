@@ -36,10 +36,11 @@ export async function open(browser, { theme = "light", viewport = DESKTOP } = {}
   return page;
 }
 
-/** A page that is logged in: by a link as the administrator, or with a key as its owner. */
+/** A page that is logged in: by a link as the administrator, or with a key as its owner. It shows `options.route`, by default the chat. */
 export async function loggedIn(browser, node, options, key) {
   const page = await open(browser, options);
-  await page.goto(key === undefined ? await node.loginLink() : node.base);
+  const hash = `#${options?.route ?? "/chat"}`;
+  await page.goto(key === undefined ? (await node.loginLink()).replace("#/login", hash) : `${node.base}/${hash}`);
   if (key !== undefined) {
     await page.getByLabel("Key").fill(key);
     await page.getByRole("button", { name: "Sign in" }).click();

@@ -164,7 +164,7 @@ export class TroupeNode {
     const headers = { authorization: `Bearer ${this.key}`, "content-type": "application/json" };
     const answer = await fetch(`${this.base}${path}`, { method, headers, body: JSON.stringify(body) });
     if (!answer.ok) throw new Error(`${path}: ${answer.status} ${await answer.text()}`);
-    return answer.json();
+    return answer.status === 204 ? null : answer.json();
   }
 
   /** Registers a server by the command line and waits until it is online. */
@@ -184,7 +184,12 @@ export class TroupeNode {
     let id = 0;
     headers["mcp-session-id"] = (await post(this, { id, method: "initialize", params })).headers.get("mcp-session-id");
     await post(this, { method: "notifications/initialized" });
-    return async (name, values = {}, node = this) => (await post(node, { id: ++id, method: "tools/call", params: { name, arguments: values } })).text();
+    const call = async (name, values = {}, node = this) => (await post(node, { id: ++id, method: "tools/call", params: { name, arguments: values } })).text();
+    /** Gives up the session's calls, as a client does after its timeout. */
+    call.cancelAll = async () => {
+      for (let requestId = 1; requestId <= id; requestId++) await post(this, { method: "notifications/cancelled", params: { requestId, reason: "timeout" } });
+    };
+    return call;
   }
 
   /** A login link, as the administrator makes one. */

@@ -2,15 +2,18 @@
 
 use std::collections::BTreeSet;
 use std::net::SocketAddr;
+use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use serde_json::json;
+use axum::{Json, Router, routing::post};
+use serde_json::{Value, json};
+use tokio::net::TcpListener;
 use tokio::task::JoinSet;
 use troupe_tests::cluster::SETTLED_WITHIN;
 use troupe_tests::collector::SeenSpan;
 use troupe_tests::load::PAUSE;
 use troupe_tests::upstream::HttpUpstream;
-use troupe_tests::{ClusterOptions, CollectorStandIn, Prometheus, eventually, parts, prometheus};
+use troupe_tests::{ClusterOptions, CollectorStandIn, Node, Prometheus, eventually, parts, prometheus};
 
 /// Scrapes, rates over ten seconds and health checks, on a busy machine.
 const NOTICED_WITHIN: Duration = Duration::from_secs(120);
@@ -97,6 +100,112 @@ async fn an_alert_fires_while_a_server_is_down() {
     };
     let present: Vec<&str> = metrics.lines().filter(is_present).collect();
     prometheus::check_metrics(&(present.join("\n") + "\n")).await;
+}
+
+/// Waits until a node has so many warnings about the failed calls to `shop`, and checks that it says so everywhere. Returns them.
+async fn wait_failing(node: &Node, count: usize) -> Vec<Value> {
+    let warnings = eventually("the warnings about calls", SETTLED_WITHIN, async || {
+        let overview = node.api.try_get("/api/v1/overview").await?;
+        let mut warnings = overview["warnings"].as_array()?.clone();
+        warnings.retain(|warning| warning["code"] == "calls_failing");
+        (warnings.len() == count && overview["servers"][0]["is_failing"] == (count > 0)).then_some(warnings)
+    })
+    .await;
+    for series in [
+        r#"troupe_server_failing{server="shop"}"#,
+        r#"troupe_warnings{code="calls_failing"}"#,
+    ] {
+        assert_eq!(node.metric(series).await, Some(count as f64), "{series}");
+    }
+    for command in [&["status"][..], &["server", "list"], &["server", "show", "shop"]] {
+        let printed = node.cli(command).await.ok();
+        assert_eq!(printed.contains(" failing"), count > 0, "{printed}");
+    }
+    for (status, is_listed) in [("failing", count > 0), ("online", count == 0)] {
+        let printed = node.cli(&["server", "list", "--status", status]).await.ok();
+        assert_eq!(printed.contains("shop"), is_listed, "{printed}");
+    }
+    warnings
+}
+
+#[tokio::test]
+async fn all_nodes_warn_of_a_failing_tool_until_a_person_or_a_success_ends_that() {
+    let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+    let url = format!("http://{}/", listener.local_addr().unwrap());
+    let delivered = Arc::<Mutex<String>>::default();
+    let taken = Arc::clone(&delivered);
+    let take = move |Json(event): Json<Value>| {
+        taken.lock().unwrap().push_str(&event.to_string());
+        std::future::ready(())
+    };
+    let mut webhook = JoinSet::new();
+    webhook.spawn(async move {
+        axum::serve(listener, Router::new().route("/", post(take)))
+            .await
+            .unwrap()
+    });
+    let wait_event = async |text: &str| {
+        eventually(text, SETTLED_WITHIN, async || {
+            delivered.lock().unwrap().contains(text).then_some(())
+        })
+        .await;
+    };
+    let options = ClusterOptions::default().environment("TROUPE_CONSOLE_WEBHOOK_URL", &url);
+    let mut cluster = options.start(3).await;
+    cluster.wait_voters(3).await;
+    let server = HttpUpstream::start().await;
+    let body = json!({ "name": "shop", "url": server.url });
+    cluster.nodes[0].api.post("/api/v1/servers", &body).await.ok();
+    for node in &cluster.nodes {
+        node.wait_online("shop").await;
+    }
+    let fail = async |node: &Node| {
+        let arguments = json!({ "arguments": { "text": "fail" } });
+        node.api
+            .post("/api/v1/servers/shop/tools/echo/call", &arguments)
+            .await
+            .ok();
+        node.call_tool("shop", "read", json!({})).await;
+    };
+
+    for node in cluster.nodes.iter().cycle().take(5) {
+        fail(node).await;
+    }
+    wait_event("Calls to shop/echo began to fail").await;
+    let first = wait_failing(&cluster.nodes[0], 1).await;
+    for node in &cluster.nodes[1..] {
+        assert_eq!(wait_failing(node, 1).await, first);
+    }
+    let id = first[0]["id"].as_str().unwrap();
+    assert!(cluster.nodes[1].cli(&["status"]).await.ok().contains(id));
+    cluster.nodes[1].cli(&["warning", "dismiss", id]).await.ok();
+    cluster.nodes[1].wait_audited("", "warning.dismiss").await;
+    for node in &cluster.nodes {
+        wait_failing(node, 0).await;
+    }
+    let ended = "The warning about failed calls to shop/echo ended.";
+    wait_event(ended).await;
+    delivered.lock().unwrap().clear();
+
+    let leader = cluster.leader().await;
+    for _ in 0..5 {
+        fail(&cluster.nodes[leader]).await;
+    }
+    wait_event("Calls to shop/echo began to fail").await;
+    for node in &cluster.nodes {
+        wait_failing(node, 1).await;
+    }
+    cluster.kill(leader).await;
+    wait_event("became the leader").await;
+    for node in cluster.live() {
+        assert_eq!(wait_failing(&cluster.nodes[node], 1).await[0]["id"], id);
+    }
+    let survivor = &cluster.nodes[cluster.any_live()];
+    survivor.call_tool("shop", "echo", json!({ "text": "hi" })).await;
+    for node in cluster.live() {
+        wait_failing(&cluster.nodes[node], 0).await;
+    }
+    wait_event(ended).await;
 }
 
 /// The spans from this one to the first of its trace.

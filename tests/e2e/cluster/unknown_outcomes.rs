@@ -101,6 +101,14 @@ async fn calls_through_a_killed_node_have_one_record_each_and_are_reported() {
     cluster.wait_settled().await;
     for node in &cluster.nodes {
         assert_unknown(node, 4).await;
+        eventually("the calls in the history, once", SETTLED_WITHIN, async || {
+            let history = node
+                .api
+                .try_get("/api/v1/call-history?tool=wait&outcome=lost")
+                .await?;
+            (history["total"]["calls"] == 4).then_some(())
+        })
+        .await;
     }
 }
 

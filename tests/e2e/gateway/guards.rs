@@ -336,6 +336,7 @@ async fn a_webhook_changes_and_refuses_calls_within_the_access_rules() {
     *webhook.answer.lock().unwrap() = json!({ "action": "refuse", "reason": "Closed on Sundays" });
     let refused = node.api.post(CALL, &given).await.problem(403, "T4211");
     assert!(refused.to_string().contains("Closed on Sundays"), "{refused}");
+    assert_refused_because(&node, "guard \"check\" was told by its webhook to refuse").await;
 
     let mut unavailable = definition;
     unavailable["webhook"]["url"] = format!("http://{}/calls", free_address()).into();
@@ -345,6 +346,12 @@ async fn a_webhook_changes_and_refuses_calls_within_the_access_rules() {
     node.api.put("/api/v1/guards/check", &unavailable).await.ok();
     assert_eq!(echo(&node, "given").await, "given");
     serving.abort();
+}
+
+async fn assert_refused_because(node: &Node, words: &str) {
+    let page = node.api.get("/api/v1/call-records?outcome=refused").await.ok();
+    let reason = page["items"][0]["decided_by"]["reason"].as_str();
+    assert!(reason.is_some_and(|reason| reason.contains(words)), "{page:#}");
 }
 
 fn has_blob_with(node: &Node, text: &str) -> bool {
@@ -474,6 +481,7 @@ async fn a_change_right_after_the_guard_was_set_is_held() {
     let call = "/api/v1/servers/crm/tools/find/call";
     let called = node.api.post(call, &json!({ "arguments": {} })).await;
     called.problem(409, "T4212");
+    assert_refused_because(&node, "held the tool").await;
     eventually("the warning", WITHIN, async || {
         let shown = node.cli(&["status"]).await.ok();
         shown.contains("1 tool is hidden").then_some(())

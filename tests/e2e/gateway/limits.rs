@@ -1,12 +1,14 @@
 //! Limits on calls and the record of calls, at one node: over HTTP, over MCP and on the command line.
 
+use std::time::Duration;
+
 use rmcp::model::CallToolRequestParams;
 use serde_json::{Value, json};
-use troupe_tests::Node;
 use troupe_tests::api::Api;
 use troupe_tests::cli;
 use troupe_tests::mcp::Era;
 use troupe_tests::upstream::HttpUpstream;
+use troupe_tests::{Node, eventually};
 
 const CALL: &str = "/api/v1/servers/shop/tools/echo/call";
 
@@ -224,6 +226,82 @@ async fn people_see_their_own_limits_and_administrators_those_of_a_person() {
 }
 
 #[tokio::test]
+async fn a_user_is_shown_with_limits_keys_rights_and_only_her_own_calls() {
+    let (node, _upstream) = shop().await;
+    let (ada, _) = user(&node, "ada").await;
+    for line in [
+        "limit set few --calls 5/day --user ada",
+        "access deny user:ada shop --tool hurry",
+        "key add old --user ada",
+        "key revoke old",
+    ] {
+        node.cli(&Vec::from_iter(line.split(' '))).await.ok();
+    }
+    // A key that has Ada's name, and is not hers.
+    let namesake = node.cli(&["key", "add", "ada"]).await.ok();
+    let namesake = node.api.with_key(Some(namesake.trim()));
+    for api in [&ada, &ada, &namesake] {
+        let hello = json!({ "arguments": { "text": "hello" } });
+        api.post(CALL, &hello).await.ok();
+    }
+    eventually("the calls in the history", Duration::from_secs(60), async || {
+        let history = node.api.get("/api/v1/call-history?server=shop").await.ok();
+        (history["total"]["calls"] == 3).then_some(())
+    })
+    .await;
+
+    let shown = node.cli(&["user", "show", "old"]).await.ok();
+    let rules = node.api.get("/api/v1/access/rules").await.ok();
+    for part in [
+        "ada: An active person with the role user.",
+        "key:ada has or had one of this client's names",
+        "The key old was revoked",
+        "ada-key",
+        "except hurry",
+        rules["items"][0]["id"].as_str().unwrap(),
+        "2 calls in the last 24 hours",
+    ] {
+        assert!(shown.contains(part), "{part}: {shown}");
+    }
+    assert_eq!(shown.matches("shop__echo").count(), 2, "{shown}");
+    let few = shown.lines().find(|line| line.starts_with("few")).unwrap();
+    assert_eq!(
+        Vec::from_iter(few.split_whitespace())[5..7],
+        ["2", "3"],
+        "{shown}"
+    );
+    let other = node.cli(&["user", "show", "key:ada", "--json"]).await.json();
+    assert_eq!(other["calls"]["total"]["calls"], 1, "{other}");
+    assert_eq!(other["revoked_keys"], json!([]));
+    for (caller, calls) in [("user:ada", 2), ("key:ada", 1), ("key:ada-key", 2), ("ada", 3)] {
+        let path = format!("/api/v1/call-records?server=shop&caller={caller}");
+        let records = node.api.get(&path).await.ok();
+        assert_eq!(records["items"].as_array().unwrap().len(), calls, "{caller}");
+    }
+    assert_eq!(node.cli(&["user", "show", "eve"]).await.code, Some(1));
+
+    let operator = node.cli(&["key", "add", "ops", "--role", "operator"]).await.ok();
+    let operator = node.api.with_key(Some(operator.trim()));
+    let seen = operator.get("/api/v1/users/ada-key/summary").await.ok();
+    assert_eq!(
+        json!([seen["name"], seen["user"], seen["keys"]]),
+        json!(["ada-key", null, []])
+    );
+    for filter in ["call-history?client", "call-history/calls?caller"] {
+        let of_user = operator.get(&format!("/api/v1/{filter}=user:ada")).await;
+        of_user.problem(403, "T4002");
+    }
+    for (api, text) in [
+        (&operator, "admin set a limit."),
+        (&node.api, "admin set a limit: few."),
+    ] {
+        let events = api.get("/api/v1/events?kind=change").await.ok().to_string();
+        assert!(events.contains(text), "{events}");
+        assert_eq!(events.contains("few"), text.contains("few"), "{events}");
+    }
+}
+
+#[tokio::test]
 async fn a_question_that_a_limit_refuses_leaves_one_record() {
     let (node, _upstream) = shop().await;
     node.wait_tools("shop").await;
@@ -278,4 +356,138 @@ async fn a_limit_on_a_virtual_server_counts_the_calls_through_it() {
     let items = listed["items"].as_array().unwrap().iter();
     let used: Value = items.map(|item| item["usage"]["amount"].clone()).collect();
     assert_eq!(used, json!([2.0, 2.0, 5.0, 3.0]));
+}
+
+async fn key_of(node: &Node, name: &str, role: &str, scope: Value) -> Api {
+    let new = json!({ "name": name, "role": role, "scope": scope });
+    let made = node.api.post("/api/v1/keys", &new).await.ok();
+    node.api.with_key(made["key"].as_str())
+}
+
+/// Calls `echo`, and returns the path of the call's record.
+async fn recorded(node: &Node, caller: &Api, text: &str) -> String {
+    caller.post(CALL, &json!({ "arguments": { "text": text } })).await;
+    let page = node
+        .api
+        .get("/api/v1/call-records?server=shop&limit=1")
+        .await
+        .ok();
+    format!(
+        "/api/v1/call-records/{}",
+        page["items"][0]["id"].as_str().unwrap()
+    )
+}
+
+async fn assert_explained(api: &Api, path: &str, kind: Option<&str>, words: &str) {
+    let explained = api.get(path).await.ok();
+    assert_eq!(explained["decider"]["kind"].as_str(), kind, "{explained:#}");
+    let sentence = explained["sentence"].as_str().unwrap();
+    assert!(sentence.contains(words), "{sentence}");
+}
+
+#[tokio::test]
+async fn a_call_names_the_rule_key_or_approver_that_decided_it() {
+    let (node, _upstream) = shop().await;
+    let (admin, ada) = (&node.api, key_of(&node, "ada", "user", json!({})).await);
+    let operator = key_of(&node, "olga", "operator", json!({})).await;
+    let set_rule = async |effect: &str, tool: &str| {
+        let rule = json!({ "name": "house-rule", "effect": effect, "callers": ["key:ada"], "servers": ["shop"], "tools": [tool] });
+        admin.post("/api/v1/access/rules", &rule).await.ok()
+    };
+    let answered = recorded(&node, &ada, "hello").await;
+    assert_explained(admin, &answered, None, "The server answered the call.").await;
+
+    set_rule("deny", "echo").await;
+    let denied = recorded(&node, &ada, "hello").await;
+    set_rule("allow", "wait").await;
+    let closed = recorded(&node, &ada, "hello").await;
+    assert_explained(admin, &closed, Some("rule"), "\"house-rule\" closed the server").await;
+    // The rule has another effect now.
+    assert_explained(admin, &denied, Some("rule"), "\"house-rule\" denied it").await;
+    assert_explained(&operator, &denied, None, "the caller had no right to it").await;
+    assert!(!operator.get(&denied).await.text.contains("house-rule"));
+    ada.get(&denied).await.problem(403, "T4002");
+
+    let id = denied.rsplit('/').next().unwrap();
+    let listed = node.cli(&["call", "list"]).await.ok();
+    assert!(
+        listed.contains(id) && listed.contains("rule house-rule"),
+        "{listed}"
+    );
+    let shown = node.cli(&["call", "show", id]).await.ok();
+    assert!(
+        shown.starts_with("Troupe refused the call, because access rule"),
+        "{shown}"
+    );
+    node.wait_audited("action=calls", id).await;
+
+    let rule = set_rule("ask", "echo").await;
+    let reject = async {
+        let pending = async || {
+            let approvals = admin.get("/api/v1/approvals").await.ok();
+            approvals["items"][0]["id"].as_str().map(str::to_owned)
+        };
+        let id = eventually("the approval", Duration::from_secs(60), pending).await;
+        node.cli(&["approval", "reject", &id]).await.ok();
+    };
+    let (rejected, ()) = tokio::join!(recorded(&node, &ada, "hello"), reject);
+    assert_explained(admin, &rejected, Some("approver"), "admin rejected it").await;
+
+    let rule = format!("/api/v1/access/rules/{}", rule["id"].as_str().unwrap());
+    admin.delete(&rule).await.ok();
+    assert_explained(
+        admin,
+        &denied,
+        None,
+        "denied it. The rule has been removed since.",
+    )
+    .await;
+
+    let waiter = key_of(&node, "waiter", "user", json!({ "tools": ["wait"] })).await;
+    let restricted = recorded(&node, &waiter, "hello").await;
+    assert_explained(admin, &restricted, Some("key"), "\"waiter\" was restricted").await;
+    admin
+        .get("/api/v1/call-records/01KB3Z5V9G8M4N2P6Q7R8S9T0W")
+        .await
+        .problem(404, "T1003");
+}
+
+#[tokio::test]
+async fn a_call_names_the_guard_or_limit_that_decided_it() {
+    let (node, _upstream) = shop().await;
+    let (admin, operator) = (&node.api, key_of(&node, "olga", "operator", json!({})).await);
+    for (place, words) in [
+        ("arguments", "in the arguments."),
+        ("results", "after the server had run the call"),
+    ] {
+        let guard = [
+            "guard", "set", "privacy", "--find", "email", "--action", "refuse", "--place", place,
+        ];
+        node.cli(&guard).await.ok();
+        let refused = recorded(&node, admin, "write to ada@example.org").await;
+        assert_explained(admin, &refused, Some("guard"), words).await;
+        assert!(!operator.get(&refused).await.text.contains("privacy"));
+        node.cli(&["guard", "remove", "privacy"]).await.ok();
+        assert_explained(admin, &refused, None, "The guard has been removed since.").await;
+    }
+
+    node.cli(&["limit", "set", "few", "--calls", "1/day"]).await.ok();
+    recorded(&node, admin, "hello").await;
+    let limited = recorded(&node, admin, "hello").await;
+    assert_explained(&operator, &limited, None, "a limit did not admit it").await;
+    node.cli(&["limit", "set", "few", "--calls", "5/day"]).await.ok();
+    let words = "\"few\" (1 call per day) was reached.";
+    assert_explained(admin, &limited, Some("limit"), words).await;
+}
+
+#[tokio::test]
+async fn a_call_names_the_default_that_closed_its_server() {
+    let (node, upstream) = (Node::start().await, HttpUpstream::start().await);
+    node.cli(&["access", "default", "closed", "--yes"]).await.ok();
+    let server = json!({ "name": "shop", "url": upstream.url });
+    node.api.post("/api/v1/servers", &server).await.ok();
+    node.wait_online("shop").await;
+    let operator = key_of(&node, "olga", "operator", json!({})).await;
+    let closed = recorded(&node, &operator, "hello").await;
+    assert_explained(&node.api, &closed, Some("default"), "closed by default").await;
 }

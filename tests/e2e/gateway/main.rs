@@ -8,6 +8,7 @@ mod catalog;
 mod clients;
 mod conformance;
 mod connect;
+mod endings;
 mod endpoints;
 mod forwarding;
 mod frameworks;

@@ -180,6 +180,36 @@ async fn an_import_keeps_the_paths_and_the_choice_of_tools() {
     );
 }
 
+#[tokio::test]
+async fn the_actor_of_an_offline_server_is_first_and_says_what_a_suspension_stops() {
+    let node = Node::start().await;
+    node.cli(&["server", "add", "fine", "--", "python3", SERIAL])
+        .await
+        .ok();
+    node.cli(&["server", "add", "one", "--", "false"]).await.ok();
+    node.wait_online("fine").await;
+    node.wait_status("one", "offline").await;
+
+    let list = node.cli(&["actor", "list"]).await.ok();
+    let rows = Vec::from_iter(list.lines().skip(1));
+    assert!(
+        rows[0].contains("node/upstreams/one") && rows[0].contains("offline"),
+        "{list}"
+    );
+    let tree = node.cli(&["actor", "tree"]).await.ok();
+    let rows = Vec::from_iter(tree.lines().skip(1));
+    for (row, expected) in ["upstreams (", "one (offline", "fine ("].iter().enumerate() {
+        assert!(rows[row].contains(expected), "{tree}");
+    }
+
+    let actor = "node/upstreams/fine";
+    for command in ["suspend", "show"] {
+        let text = node.cli(&["actor", command, actor]).await.ok();
+        assert!(text.contains("To stop calls, disable the server."), "{text}");
+    }
+    node.cli(&["actor", "resume", actor]).await.ok();
+}
+
 /// The connection and the health check each hear of a change by a message of their own.
 #[tokio::test]
 async fn a_check_after_a_change_waits_for_the_new_connection() {

@@ -5,7 +5,7 @@ use std::fs;
 use std::os::unix::fs::PermissionsExt;
 use std::path::PathBuf;
 use std::process::Stdio;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use serde_json::{Value, json};
 use tempfile::TempDir;
@@ -116,6 +116,15 @@ fn items(page: &Value) -> &[Value] {
     page["items"].as_array().unwrap()
 }
 
+fn api_of(member: &Value, key: &str) -> Api {
+    let address = member["edge_address"].as_str().unwrap();
+    assert!(
+        address.starts_with("127.0.0.1:") && !address.ends_with(":7500"),
+        "{address}"
+    );
+    Api::new(format!("http://{address}"), Some(key.trim().to_owned()))
+}
+
 async fn sign_in(link: &str) {
     let (address, code) = link.trim().split_once("/#/console?code=").unwrap();
     let login = json!({ "code": code });
@@ -153,22 +162,14 @@ async fn the_demo_does_what_its_instructions_say() {
     let members = cluster["members"].as_array().unwrap();
     assert_eq!(members.len(), 3, "{cluster}");
     let key = fs::read_to_string(data.join("admin.key")).unwrap();
-    let api_of = |member: &Value| {
-        let address = member["edge_address"].as_str().unwrap();
-        assert!(
-            address.starts_with("127.0.0.1:") && !address.ends_with(":7500"),
-            "{address}"
-        );
-        Api::new(format!("http://{address}"), Some(key.trim().to_owned()))
-    };
-    for api in members.iter().map(api_of) {
+    for api in members.iter().map(|member| api_of(member, &key)) {
         let has_servers = async || {
             let status = api.try_get("/api/v1/status").await?;
             (status["ready"] == true && status["servers"]["online"] == SERVERS.len() + 1).then_some(())
         };
         eventually("a ready node with all servers", WITHIN, has_servers).await;
     }
-    let api = api_of(&members[0]);
+    let api = api_of(&members[0], &key);
     wait_for_traffic(&api).await;
 
     let questions = printed
@@ -243,6 +244,44 @@ async fn the_demo_does_what_its_instructions_say() {
     .await;
 
     assert!(!machine.path("opened").exists(), "a browser without a terminal");
+    assert_eq!(machine.end(demo, Signal::INT).await, Some(0));
+}
+
+/// Notes for information are no warnings.
+fn assert_calm(found: &Value) {
+    let is_note = |item: &Value| item["severity"] == "info";
+    assert!(found.as_array().unwrap().iter().all(is_note), "{found:#}");
+}
+
+/// The traffic includes a server that fails now and then, a slow one, and a call that waits for approval.
+#[tokio::test]
+#[ignore = "takes ten minutes, or DEMO_SECONDS"]
+async fn healthy_traffic_raises_no_warning() {
+    let seconds: u64 = std::env::var("DEMO_SECONDS").map_or(600, |seconds| seconds.parse().unwrap());
+    let machine = Machine::new();
+    let mut demo = machine.start_demo(&[]);
+    let printed = machine.instructions(&mut demo).await;
+    let data = PathBuf::from(word_after(&printed, "--data"));
+    let key = fs::read_to_string(data.join("admin.key")).unwrap();
+    let cluster = cli::run(&data, &["node", "list", "--json"]).await.json();
+    let members = cluster["members"].as_array().unwrap();
+    let apis = Vec::from_iter(members.iter().map(|member| api_of(member, &key)));
+
+    let (started, mut looks) = (Instant::now(), tokio::time::interval(Duration::from_secs(1)));
+    while started.elapsed().as_secs() < seconds {
+        looks.tick().await;
+        for api in &apis {
+            assert_calm(&api.get("/api/v1/overview").await.ok()["warnings"]);
+        }
+        // Events also have a warning that ended between two looks.
+        assert_calm(&apis[0].get("/api/v1/events?limit=500").await.ok()["items"]);
+    }
+
+    // The rarest server has a call every three seconds.
+    for server in SERVERS {
+        let calls = answered_calls(&apis[0], server).await;
+        assert!(calls > seconds / 10, "only {calls} calls of {server}");
+    }
     assert_eq!(machine.end(demo, Signal::INT).await, Some(0));
 }
 

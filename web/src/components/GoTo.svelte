@@ -39,7 +39,7 @@
 
 <Dialog title="Go to" {onclose}>
   <!-- svelte-ignore a11y_autofocus -->
-  <input class="field" role="combobox" aria-label="Name" placeholder="Page, server, tool, client, node, trace ID, error code …" autocomplete="off" autofocus aria-expanded={places.length > 0} aria-controls={id} aria-activedescendant={places.length > 0 ? `${id}-${chosen}` : undefined} bind:value={search} onkeydown={keydown} />
+  <input class="field" role="combobox" aria-label="Name" placeholder="Action, page, server, tool, user, node, trace ID, error code …" autocomplete="off" autofocus aria-expanded={places.length > 0} aria-controls={id} aria-activedescendant={places.length > 0 ? `${id}-${chosen}` : undefined} bind:value={search} onkeydown={keydown} />
   <div class="mt-2 h-80">
     <Loaded resource={found}>
       {#if places.length === 0}

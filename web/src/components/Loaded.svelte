@@ -4,8 +4,7 @@
   import { now } from "$lib/clock.svelte";
   import { ago } from "$lib/format";
   import type { Resource } from "$lib/resource.svelte";
-  import Loading from "./Loading.svelte";
-  import Problem from "./Problem.svelte";
+  import Pending from "./Pending.svelte";
 
   let { resource, children }: { resource: Resource<T>; children: Snippet<[T]> } = $props();
 </script>
@@ -13,8 +12,6 @@
 {#if resource.data !== undefined}
   {#if resource.error}<p class="text-warn px-4 py-2 text-xs">Last updated {ago(resource.loadedAt, now())}: {resource.error.message}</p>{/if}
   {@render children(resource.data)}
-{:else if resource.error}
-  <div class="p-4"><Problem error={resource.error} /></div>
 {:else}
-  <Loading />
+  <Pending error={resource.error} />
 {/if}

@@ -1,10 +1,10 @@
 <script lang="ts">
   // Objects as rows: the first ones, then all, a few hundred a frame so that the page stays responsive.
   import { count } from "$lib/format";
-  import { type Table, show } from "$lib/result/shape";
-  import { scrollable } from "$lib/scrollable";
+  import { type Table as Shape, show } from "$lib/result/shape";
+  import Table from "./Table.svelte";
 
-  let { table, label = "Result" }: { table: Table; label?: string } = $props();
+  let { table, label = "Result" }: { table: Shape; label?: string } = $props();
 
   const FIRST_ROWS = 20;
   const ROWS_A_FRAME = 100;
@@ -25,24 +25,21 @@
 </script>
 
 <div class="panel overflow-hidden text-sm">
-  <div class="scroll-x" {@attach scrollable(label)}>
-    <table class="table">
-      <caption class="sr-only">{label}</caption>
-      <thead>
-        <tr>{#each table.columns as column (column)}<th scope="col" class={numbers.has(column) ? "num" : undefined}>{column}</th>{/each}</tr>
-      </thead>
-      <tbody>
-        {#each table.rows.slice(0, rowsShown) as row, index (index)}
-          <tr>
-            {#each table.columns as column (column)}
-              {@const text = show(row[column])}
-              <td class={["max-w-80 align-top break-words", numbers.has(column) && "num"]} title={text.length > CELL_CHARS_MAX ? text.slice(0, 2000) : undefined}>{short(text)}</td>
-            {/each}
-          </tr>
-        {/each}
-      </tbody>
-    </table>
-  </div>
+  <Table {label}>
+    <thead>
+      <tr>{#each table.columns as column (column)}<th scope="col" class={numbers.has(column) ? "num" : undefined}>{column}</th>{/each}</tr>
+    </thead>
+    <tbody>
+      {#each table.rows.slice(0, rowsShown) as row, index (index)}
+        <tr>
+          {#each table.columns as column (column)}
+            {@const text = show(row[column])}
+            <td class={["max-w-80 align-top break-words", numbers.has(column) && "num"]} title={text.length > CELL_CHARS_MAX ? text.slice(0, 2000) : undefined}>{short(text)}</td>
+          {/each}
+        </tr>
+      {/each}
+    </tbody>
+  </Table>
   {#if missing > 0}
     <div class="border-line text-muted flex items-center gap-3 border-t px-4 py-2 text-xs">
       <span>{count(rowsShown)} of {count(table.rows.length)} rows</span>

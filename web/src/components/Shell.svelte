@@ -34,27 +34,26 @@
   import Menu from "./Menu.svelte";
   import StatusStrip from "./StatusStrip.svelte";
 
-  const PLACES = [
-    { href: "/chat", text: "Chat", icon: MessageSquare, role: "user", also: "/documents" },
-    { href: "/registry", text: "Registry", icon: Server, role: "user", also: null },
-    { href: "/approvals", text: "Approvals", icon: ShieldQuestion, role: "user", also: null },
-    { href: "/console", text: "Console", icon: Activity, role: "operator", also: null },
-    { href: "/access", text: "Access", icon: Users, role: "user", also: null },
-    { href: "/settings", text: "Settings", icon: Settings, role: "admin", also: null },
-  ] as const;
   const THEMES = [
     { value: "system", text: "System", icon: Monitor },
     { value: "light", text: "Light", icon: Sun },
     { value: "dark", text: "Dark", icon: Moon },
   ] as const satisfies { value: Theme; text: string; icon: unknown }[];
 
-  /** "/" shows the chat, too. */
-  const location = $derived(router.location === "/" ? "/chat" : router.location);
-  /** Few people approve calls: the place appears with the first request. */
-  const hasApprovals = $derived((approvals.data ?? []).length > 0 || location === "/approvals");
-  const places = $derived(PLACES.filter((place) => session.may(place.role) && (place.href !== "/approvals" || hasApprovals) && (place.href !== "/access" || session.readsRules)));
+  const location = $derived(router.location);
+  const places = $derived(
+    [
+      { href: "/chat", text: "Chat", icon: MessageSquare, isShown: true, also: "/documents" },
+      { href: "/registry", text: "Registry", icon: Server, isShown: true },
+      // Few people approve calls: the place appears with the first request.
+      { href: "/approvals", text: "Approvals", icon: ShieldQuestion, isShown: (approvals.data ?? []).length > 0 || location === "/approvals" },
+      { href: "/console", text: "Console", icon: Activity, isShown: session.watchesCalls },
+      { href: "/access", text: "Access", icon: Users, isShown: session.readsRules },
+      { href: session.may("admin") ? "/settings" : "/settings/setup", text: "Settings", icon: Settings, isShown: session.plans },
+    ].filter(({ isShown }) => isShown),
+  );
   const toDecide = $derived(approvals.toDecide.length);
-  const here = $derived(places.find(({ href, also }) => location.startsWith(href) || (also !== null && location.startsWith(also))));
+  const here = $derived(places.find(({ href, also }) => location.startsWith(href) || (also !== undefined && location.startsWith(also))));
   let main: HTMLElement;
   let isLoading = $state(false);
   let isSearching = $state(false);
@@ -87,7 +86,7 @@
 <a href="#main" class="btn btn-primary fixed top-2 left-2 z-50 -translate-y-20 focus:translate-y-0" onclick={skip}>Skip to content</a>
 <div class="grid h-full grid-cols-[minmax(0,1fr)] grid-rows-[minmax(0,1fr)_auto] md:grid-cols-[4.75rem_minmax(0,1fr)] md:grid-rows-[minmax(0,1fr)]">
   <header class="bg-surface border-line order-2 flex items-center border-t px-2 md:order-none md:flex-col md:border-t-0 md:border-r md:px-0 md:py-3">
-    <a href="/chat" use:link class="mb-4 hidden rounded-lg md:block" aria-label="Troupe, home"><Logo class="size-9" /></a>
+    <a href="#{session.home}" class="mb-4 hidden rounded-lg md:block" aria-label="Troupe, home"><Logo class="size-9" /></a>
     <nav aria-label="Main" class="flex-1 md:w-full">
       <ul class="flex justify-around md:flex-col md:gap-1 md:px-1.5">
         {#each places as place (place.href)}
@@ -99,7 +98,7 @@
               use:link
               aria-current={current ? "page" : undefined}
               class={[
-                "text-2xs flex flex-col items-center gap-1 rounded-lg px-1.5 py-2 font-medium transition-colors sm:px-4 md:px-0 md:py-2.5",
+                "text-2xs flex flex-col items-center gap-1 rounded-lg px-0.5 py-2 font-medium transition-colors sm:px-3 md:px-0 md:py-2.5",
                 current ? "text-accent md:bg-accent-soft" : "text-muted hover:text-ink hover:bg-raised",
               ]}
             >
@@ -115,11 +114,14 @@
         {/each}
       </ul>
     </nav>
+    <a href="#/connect" aria-current={location === "/connect" ? "page" : undefined} class="btn btn-quiet text-2xs aria-[current]:text-accent h-auto flex-col gap-1 px-1 py-2 sm:px-3">
+      <Cable class="size-5" aria-hidden="true" /><span class="text-center">Connect <span class="max-md:sr-only md:block">a client</span></span>
+    </a>
     <!-- The bar of a phone has no room for this link: there it is in the menu. -->
     <a href={helpHref(location)} class="btn btn-quiet text-2xs hidden h-auto flex-col gap-1 px-2 py-2 md:flex"><BookOpen class="size-5" aria-hidden="true" />Manual</a>
     <Menu label="{session.me?.name}: account and appearance" place="beside" triggerClass="btn btn-quiet flex-col gap-1 h-auto px-2 py-2 text-2xs sm:px-4 md:px-2">
       {#snippet trigger()}
-        <CircleUser class="size-5" aria-hidden="true" /><span class="max-w-16 truncate">{session.me?.name}</span>
+        <CircleUser class="size-5" aria-hidden="true" /><span class="max-w-16 truncate max-sm:sr-only">{session.me?.name}</span>
       {/snippet}
       {#snippet children(close)}
         <div class="px-3 py-2 text-sm">
@@ -140,7 +142,6 @@
           </div>
         </fieldset>
         <div class="border-line border-t pt-1">
-          <a class="btn btn-quiet w-full justify-start" href="/connect" use:link onclick={close}><Cable class="size-4" aria-hidden="true" />Connect a client</a>
           <a class="btn btn-quiet w-full justify-start" href="/accounts" use:link onclick={close}><Plug class="size-4" aria-hidden="true" />My accounts</a>
           <a class="btn btn-quiet w-full justify-start" href={session.may("admin") ? "/access/keys" : "/keys"} use:link onclick={close}>
             <KeyRound class="size-4" aria-hidden="true" />API keys and clients

@@ -12,7 +12,7 @@
   const servers = $derived(cluster.data?.servers ?? []);
   const counts = $derived([
     { text: "nodes", href: "#/console/nodes", all: cluster.nodes.length, good: cluster.nodes.filter(({ state }) => state !== "down").length },
-    { text: "servers", href: "#/registry", all: servers.length, good: servers.filter(({ name, status }) => status === "online" && !cluster.isFailing(name)).length },
+    { text: "servers", href: "#/registry", all: servers.length, good: servers.filter(({ status, is_failing }) => status === "online" && !is_failing).length },
   ]);
 </script>
 

@@ -38,3 +38,16 @@ export function schemaOfPrompt(prompt: Prompt) {
     required: named.filter((argument) => argument.required).map((argument) => argument.name),
   };
 }
+
+export type RecordedCall = { server: string; tool: string; arguments: unknown };
+let repeated: RecordedCall | undefined;
+
+/** Carries a call from its page to the form of its tool. Arguments must not enter the address, which browsers keep. */
+export const callAgain = {
+  keep: (call: RecordedCall) => void (repeated = call),
+  take(server: string): RecordedCall | undefined {
+    const call = repeated;
+    repeated = undefined;
+    return call?.server === server ? call : undefined;
+  },
+};

@@ -1,42 +1,66 @@
-// Finds pages by the name of anything that the person may see.
+// Finds pages and actions, also by the name of anything that the person may see.
 import { get, withQuery } from "./api";
-import { actorHref, serverHref } from "./console/addresses";
+import { actorHref, clientHref, serverHref } from "./console/addresses";
+import { nameText } from "./console/names";
 import { session } from "./session.svelte";
-import type { ActorSummary, CallHistory, ClusterStatus, Page, Role, ToolListing, TraceSummary } from "./types";
+import type { ActorSummary, CallHistory, ClusterStatus, Page, ToolListing, TraceSummary } from "./types";
 
 export type Place = { kind: string; text: string; href: string };
 type Found = [text: string, href: string];
 type Named = Page<{ name: string }>;
 
 const OF_A_KIND_MAX = 5;
-const PAGES: Record<Role, Record<string, string>> = {
-  user: { Chat: "chat", Documents: "documents", Servers: "registry", Catalogue: "registry/catalog", "Virtual servers": "registry/virtual", Approvals: "approvals", "Connect a client": "connect", "My accounts": "accounts", Manual: "manual" },
-  operator: { Overview: "console", Calls: "console/calls", "Nodes and backups": "console/nodes", Actors: "console/actors", Events: "console/events", Traces: "console/actors?view=traces", "Dead letters": "console/actors?view=dead-letters" },
-  admin: { Users: "access", Groups: "access/groups", "API keys": "access/keys", "Access rules": "access/rules", "Who may use what": "access/matrix", Limits: "access/limits", Guards: "access/guards", "Call records": "access/calls", "Audit log": "access/audit", Secrets: "registry/secrets", "Language models": "settings" },
-};
+/** Many traces have the same name, so more are read than shown. */
+const READ_MAX = 100;
+const ALIKE_BY_NAME = ["Actor", "Trace"];
+
+/** Who may open which pages and actions. */
+function fixedPlaces(): Place[] {
+  const keys = session.readsRecords ? "access/keys" : "keys";
+  const all: [kind: string, isShown: boolean, paths: Record<string, string>][] = [
+    ["Page", true, { Chat: "chat", Documents: "documents", Servers: "registry", Catalogue: "registry/catalog", "Virtual servers": "registry/virtual", "Find tools": "registry/tools", Approvals: "approvals", "API keys": keys, "My accounts": "accounts", "My limits": "limits", Manual: "manual" }],
+    ["Page", session.may("operator"), { Overview: "console", "Nodes and backups": "console/nodes", Actors: "console/actors", Events: "console/events", "Dead letters": "console/actors?view=dead-letters" }],
+    ["Page", session.watchesCalls, { Calls: "console/calls" }],
+    ["Page", session.readsRules, { "Access rules": "access/rules", "Who may use what": "access/matrix" }],
+    ["Page", session.readsRecords, { Users: "access", Groups: "access/groups", Limits: "access/limits", Guards: "access/guards", "Audit log": "access/audit" }],
+    ["Page", session.may("admin"), { Secrets: "registry/secrets", "Language models": "settings" }],
+    ["Action", true, { "Connect a client": "connect", "Create a new API key": `${keys}?add=1` }],
+    ["Action", session.may("operator"), { "Drain a node, or run a failover drill": "console/nodes" }],
+    ["Action", session.plans, { "Export the setup": "settings/setup", "Plan or apply setup files": "settings/setup" }],
+    ["Action", session.may("admin"), { "Add a server": "registry?add=1", "Add or invite a user": "access?add=1", "Add or invite a node": "console/nodes?add=1", "Download or restore a backup": "console/nodes" }],
+  ];
+  return all.flatMap(([kind, isShown, paths]) => (isShown ? Object.entries(paths).map(([text, path]) => ({ kind, text, href: `#/${path}` })) : []));
+}
 
 export async function findPlaces(search: string, signal: AbortSignal): Promise<Place[]> {
-  const fits = ([text]: Found) => text.toLowerCase().includes(search.toLowerCase());
+  const fits = (text: string) => search.toLowerCase().split(/\s+/).every((word) => text.toLowerCase().includes(word));
+  const [isOperator, readsRecords] = [session.may("operator"), session.readsRecords];
   const ask = <T>(path: string, query = {}) => get<T>(path, query, { signal });
   const find = <T>(path: string) => ask<T>(path, { search, limit: OF_A_KIND_MAX });
   const named = async (path: string, href: (name: string) => string) => (await find<Named>(path)).items.map(({ name }): Found => [name, href(name)]);
-  const pages = Object.entries(PAGES).flatMap(([role, pages]) => (session.may(role as Role) ? Object.entries(pages) : []));
-  const sources: [kind: string, role: Role, read: () => Promise<Found[]>][] = [
-    ["Server", "user", () => named("/servers", serverHref)],
-    ["Node", "operator", async () => (await ask<ClusterStatus>("/cluster")).members.map(({ name }): Found => [name, `#/console/nodes/${name}`]).filter(fits)],
-    ["Tool", "user", async () => (await find<Page<ToolListing>>("/tools")).items.map(({ server, tool }) => [`${server} · ${tool}`, withQuery(`${serverHref(server)}/tools`, { use: tool })])],
-    ["Client", "operator", async () => (await ask<CallHistory>("/call-history", { period_s: 86_400 })).clients.map(({ name }): Found => [name, withQuery("#/console/calls", { client: name, period: "24h" })]).filter(fits)],
-    ["User", "admin", () => named("/users", (name) => withQuery("#/access", { search: name }))],
-    ["API key", "admin", () => named("/keys", (name) => withQuery("#/access/keys", { search: name }))],
-    ["Chat", "user", async () => (await find<Page<{ id: string; title: string }>>("/conversations")).items.map(({ id, title }) => [title, `#/chat/${id}`])],
-    ["Actor", "operator", async () => (await ask<ActorSummary>("/actors/summary", { search })).actors.map(({ id, path, node }) => [path, actorHref(id, node)])],
-    ["Trace", "operator", async () => (await find<Page<TraceSummary>>("/traces")).items.map(({ title, correlation_id }) => [title, `#/console/traces/${correlation_id}`])],
-    ["Manual", "user", async () => (await (await import("./manual/api")).searchManual(search)).map(({ title, href }) => [title, href])],
+  const sources: [kind: string, isShown: boolean, read: () => Promise<Found[]>][] = [
+    ["Server", true, () => named("/servers", serverHref)],
+    ["Node", isOperator, async () => (await ask<ClusterStatus>("/cluster")).members.map(({ name }): Found => [name, `#/console/nodes/${name}`]).filter(([name]) => fits(name))],
+    ["Tool", true, async () => (await find<Page<ToolListing>>("/tools")).items.map(({ server, tool }) => [`${server} · ${tool}`, withQuery(`${serverHref(server)}/tools`, { use: tool })])],
+    ["User", readsRecords, () => named("/users", clientHref)],
+    ["Client", isOperator, async () => (await ask<CallHistory>("/call-history", { period_s: 86_400 })).clients.map(({ name }): Found => [nameText(name, "client"), clientHref(name)]).filter(([name]) => fits(name))],
+    ["API key", readsRecords, () => named("/keys", (name) => withQuery("#/access/keys", { search: name }))],
+    ["Group", readsRecords, () => named("/groups", () => "#/access/groups")],
+    ["Limit", readsRecords, () => named("/limits", (show) => withQuery("#/access/limits", { show }))],
+    ["Guard", readsRecords, () => named("/guards", (show) => withQuery("#/access/guards", { show }))],
+    ["Chat", true, async () => (await find<Page<{ id: string; title: string }>>("/conversations")).items.map(({ id, title }) => [title, `#/chat/${id}`])],
+    ["Actor", isOperator, async () => (await ask<ActorSummary>("/actors/summary", { search })).actors.map(({ id, path, node }) => [path, actorHref(id, node)])],
+    ["Trace", isOperator, async () => (await ask<Page<TraceSummary>>("/traces", { search, limit: READ_MAX })).items.map(({ title, correlation_id }) => [title, `#/console/traces/${correlation_id}`])],
+    ["Manual", true, async () => (await (await import("./manual/api")).searchManual(search)).map(({ title, href }) => [title, href])],
   ];
-  const asked = sources.filter(([, role]) => search && session.may(role));
-  const found = await Promise.all(asked.map(async ([kind, , read]) => (await read()).slice(0, OF_A_KIND_MAX).map(([text, href]) => ({ kind, text, href }))));
-  const places = [...pages.filter(fits).map(([text, path]) => ({ kind: "Page", text, href: `#/${path}` })), ...found.flat()];
+  const places = fixedPlaces().filter(({ text }) => fits(text));
+  const asked = sources.filter(([, isShown]) => search && isShown);
+  for (const [kind, found] of await Promise.all(asked.map(async ([kind, , read]) => [kind, await read()] as const))) {
+    const isListed = ([text, href]: Found) => places.some((place) => place.text === text && (place.href === href || (place.kind === kind && ALIKE_BY_NAME.includes(kind))));
+    const end = places.length + OF_A_KIND_MAX;
+    for (const [text, href] of found) if (places.length < end && !isListed([text, href])) places.push({ kind, text, href });
+  }
   // Searches also match descriptions and tools of servers; a matching name comes first.
-  const rank = ({ text, href }: Place) => Number(fits([text, href])) + Number(text.toLowerCase() === search.toLowerCase());
+  const rank = ({ text }: Place) => Number(fits(text)) + Number(text.toLowerCase() === search.toLowerCase());
   return places.sort((a, b) => rank(b) - rank(a));
 }

@@ -16,3 +16,10 @@ export function setParams(changes: Query): void {
   // The router hears of a followed link a moment later, and must not be sent back.
   if (location.hash.slice(1).split("?")[0] === router.location) void replace(withParams(changes));
 }
+
+/** Attached to the button of a list that adds an item: an address with `add` presses it once. */
+export function addsFromAddress(button: HTMLElement): void {
+  if (!param("add")) return;
+  setParams({ add: "" });
+  button.click();
+}

@@ -57,9 +57,15 @@ export function startText({ step, since }: StartProgress, now: number): string {
   return `${START_STEPS[step]}, ${elapsedS} s`;
 }
 
-/** The status to show: an online server whose process is stopped until the next call is idle. */
-export function statusOf({ status, idle }: ServerSummary): string {
+/** The one state of a server. An online server whose process is stopped until the next call is idle. */
+export function statusOf({ status, is_failing, idle }: Pick<ServerSummary, "status" | "is_failing" | "idle">): string {
+  if (is_failing && status !== "disabled" && status !== "offline") return "failing";
   return status === "online" && idle ? "idle" : status;
+}
+
+/** The description, unless it is the one that a server gets by default. */
+export function descriptionOf({ name, description }: ServerSummary): string {
+  return description === `MCP server ${name}` ? "" : description;
 }
 
 /** The MCP revisions of a server's era. */

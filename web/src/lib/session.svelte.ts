@@ -58,8 +58,23 @@ class Session {
     return this.may("admin") || servers.every((server) => this.me?.owns?.includes(server));
   }
 
+  /** The route at which the role works. */
+  get home(): string {
+    return this.may("operator") ? "/console" : "/chat";
+  }
+
+  /** Whether the person may export the setup and make dry runs. */
+  get plans(): boolean {
+    return this.may("admin") || this.me?.plans === true;
+  }
+
   get readsRecords(): boolean {
     return this.may("admin") || this.me?.audits === true;
+  }
+
+  /** Whether the person may open the pages of calls and clients. */
+  get watchesCalls(): boolean {
+    return this.may("operator") || this.readsRecords;
   }
 
   get readsRules(): boolean {
@@ -86,7 +101,7 @@ export const askedFor = {
   take(): string | null {
     const location = sessionStorage.getItem("asked-for");
     sessionStorage.removeItem("asked-for");
-    return location;
+    return location?.split("?")[0] === "/" ? null : location;
   },
 };
 

@@ -23,6 +23,8 @@ const BY_STATUS: Record<string, Tone> = {
   suspended: "warn",
   draining: "warn",
   expired: "warn",
+  revoked: "bad",
+  used_up: "bad",
   deprecated: "warn",
   deleted: "bad",
   overloaded: "warn",

@@ -30,7 +30,7 @@
   /** A code is valid once and must not stay in the history. A page that was requested before the sign-in stays open. */
   async function leave() {
     const location = askedFor.take();
-    if (router.location === "/login") await replace(location ?? "/chat");
+    if (router.location === "/login") await replace(location ?? session.home);
   }
 
   /** The person may have opened an invitation link in another tab. */

@@ -3,7 +3,12 @@
   import { untrack } from "svelte";
   import { replace, router } from "svelte-spa-router";
 
-  let { to }: { to: string } = $props();
+  /** A function makes the whole address from the parameters of the former one. */
+  let { to }: { to: string | ((query: Record<string, string>) => string) } = $props();
 
-  void replace(untrack(() => (router.querystring ? `${to}${to.includes("?") ? "&" : "?"}${router.querystring}` : to)));
+  function address(): string {
+    if (typeof to !== "string") return to(Object.fromEntries(new URLSearchParams(router.querystring)));
+    return router.querystring ? `${to}${to.includes("?") ? "&" : "?"}${router.querystring}` : to;
+  }
+  void replace(untrack(address));
 </script>

@@ -2,11 +2,15 @@
 import type { Component } from "svelte";
 import type { RouteDefinition } from "svelte-spa-router";
 import { wrap } from "svelte-spa-router/wrap";
+import { callsAddress, tracesAddress } from "$lib/access/calls";
+import { session } from "$lib/session.svelte";
 import LoadFailed from "./LoadFailed.svelte";
 import Moved from "./Moved.svelte";
 
 // biome-ignore lint: pages take whatever parameters their address has
 type Page = () => Promise<{ default: Component<any> }>;
+
+const notFound: Page = () => import("./NotFound.svelte");
 
 function page(load: Page) {
   const asyncComponent: Page = () => load().catch(() => ({ default: LoadFailed }));
@@ -15,7 +19,7 @@ function page(load: Page) {
 }
 
 /** The former address of a page. */
-function moved(to: string) {
+function moved(to: string | typeof tracesAddress) {
   return wrap({ component: Moved, props: { to } });
 }
 
@@ -30,7 +34,6 @@ const manual = page(() => import("./manual/Manual.svelte"));
 export const publicRoutes = { "/manual": manual, "/manual/*": manual };
 
 export const routes: RouteDefinition = {
-  "/": page(() => import("./chat/Chat.svelte")),
   "/chat/:id?": page(() => import("./chat/Chat.svelte")),
   "/accounts": page(() => import("./accounts/Accounts.svelte")),
   "/documents": page(() => import("./documents/DocumentLibrary.svelte")),
@@ -44,6 +47,8 @@ export const routes: RouteDefinition = {
   "/registry/:tab?": registry,
   "/keys": page(() => import("./access/OwnKeys.svelte")),
   "/limits": page(() => import("./access/OwnLimits.svelte")),
+  "/access/calls": moved(callsAddress),
+  "/access/clients/:name": page(() => (session.watchesCalls ? import("./access/ClientPage.svelte") : notFound())),
   "/access/:tab?": page(() => import("./access/Access.svelte")),
   "/approvals": page(() => import("./approvals/Approvals.svelte")),
   "/connect": page(() => import("./start/ConnectClient.svelte")),
@@ -51,10 +56,10 @@ export const routes: RouteDefinition = {
   "/console/traffic": moved("/console/calls?view=servers"),
   "/console/outcomes": moved("/console/calls?view=outcomes"),
   "/console/supervision": moved("/console/actors?view=tree"),
-  "/console/traces": moved("/console/actors?view=traces"),
+  "/console/traces": moved(tracesAddress),
   "/console/dead-letters": moved("/console/actors?view=dead-letters"),
   "/console/:tab?/:id?": operations,
-  "/settings": page(() => import("./settings/Settings.svelte")),
+  "/settings/:tab?": page(() => import("./settings/Settings.svelte")),
   ...publicRoutes,
-  "*": page(() => import("./NotFound.svelte")),
+  "*": page(notFound),
 };

@@ -81,6 +81,7 @@ impl From<LimitReached> for RetryAfter {
         Self {
             after: Duration::from_millis(reached.retry_after_ms),
             reason: reached.reason,
+            decider: Some(reached.decider),
         }
     }
 }

@@ -7,6 +7,7 @@ use std::time::Duration;
 use futures::future::BoxFuture;
 use smallvec::SmallVec;
 use tokio::time::Instant;
+use troupe_protocol::call_record::{Decider, DeciderKind};
 use troupe_protocol::limits::{LimitShare, WhenUnavailable};
 
 use super::account::Account;
@@ -72,6 +73,8 @@ pub struct LimitReached {
     pub reason: String,
     /// When a call may succeed. `u64::MAX` if waiting does not help.
     pub retry_after_ms: u64,
+    /// For the record of calls.
+    pub decider: Box<Decider>,
 }
 
 /// Whose limit it is, in words.
@@ -87,11 +90,16 @@ impl fmt::Display for Rule {
     }
 }
 
+fn decider(rule: &Rule, what: &str) -> Box<Decider> {
+    Decider::boxed(DeciderKind::Limit, &rule.limit.name, format!("{rule} {what}"))
+}
+
 impl LimitReached {
     pub(super) fn of(rule: &Rule, retry_after_ms: u64) -> Self {
         Self {
             reason: format!("{rule} is reached"),
             retry_after_ms,
+            decider: decider(rule, "was reached"),
         }
     }
 
@@ -99,6 +107,7 @@ impl LimitReached {
         Self {
             reason: format!("the price of one call exceeds the {rule}; raise the limit"),
             retry_after_ms: u64::MAX,
+            decider: decider(rule, "was lower than the price of one call"),
         }
     }
 
@@ -108,6 +117,10 @@ impl LimitReached {
                 "{rule} cannot be checked, because the node that counts the calls does not respond"
             ),
             retry_after_ms,
+            decider: decider(
+                rule,
+                "could not be checked: the node that counts its calls did not respond",
+            ),
         }
     }
 }

@@ -23,14 +23,14 @@ mod rules;
 #[cfg(test)]
 mod tests;
 
-pub use call::recorder::{CallOutcome, CallRecorder, CallSource, FinishedCall, RunningId};
+pub use call::recorder::{CallEnd, CallOutcome, CallRecorder, CallSource, FinishedCall, RunningId};
 pub use call::{ApprovalNeeded, Approved, CallContext};
 pub use gate::interruptions::{InterruptedCalls, Interruptions};
 pub use gate::limit_check::{LimitCheck, LimitPermit, PendingLimit, RetryAfter};
 pub use gate::meter::{CallDurations, CallFigures, CallMeter, ClientCalls, OTHER, ToolCalls};
 pub use gate::permit::{CallPermit, is_server_error, is_tool_error};
 pub use gate::recording::CALLS;
-pub use gate::{CallGate, CallRefused, Denial};
+pub use gate::{CallGate, CallRefused, Denial, early};
 pub use rules::action::{Action, Arguments};
 pub use rules::asking::check_approvers;
 pub use rules::caller::{Caller, KeyFacts};

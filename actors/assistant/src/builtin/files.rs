@@ -111,8 +111,8 @@ pub async fn resource(
         // A server is not started for callers without access to it.
         upstreams.gate().check_server(&request)?;
         let (began, on_behalf_of) = (Instant::now(), OnBehalfOf::principal(&principal));
-        let connected = upstreams.get_for(&server, &on_behalf_of, deadline).await;
-        let upstream = connected.inspect_err(|error| upstreams.not_connected(&request, began, error))?;
+        let connected = upstreams.get_for_call(&request, &on_behalf_of, began, deadline);
+        let upstream = connected.await?;
         let timeout = upstreams.request_timeout(&server, method::RESOURCES_READ, None);
         let mut options = CallOptions::on_behalf_of(principal.clone(), deadline).with_timeout(timeout);
         options.source = source.clone();

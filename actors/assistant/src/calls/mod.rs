@@ -189,11 +189,8 @@ impl ToolCaller for UpstreamsHandle {
             if !self.is_shared_process(&name) {
                 on_behalf_of.profile = Profile::of(&client);
             }
-            let connected = self.get_for(&name, &on_behalf_of, ready_by).await;
-            let upstream = connected.map_err(|error| {
-                self.not_connected(&request, began, &error);
-                failure(error)
-            })?;
+            let connected = self.get_for_call(&request, &on_behalf_of, began, ready_by).await;
+            let upstream = connected.map_err(failure)?;
             let (progress, notifications) = mpsc::channel(NOTIFICATIONS_MAX);
             let mut options = CallOptions::on_behalf_of(principal.clone(), deadline).with_timeout(timeout);
             options.progress = Some(progress);

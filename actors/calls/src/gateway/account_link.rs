@@ -5,10 +5,10 @@
 //! -32042, in 2026-07-28 as a request for input. All others read it in the answer.
 
 use std::collections::BTreeMap;
+use std::pin::pin;
 
 use serde_json::json;
 use serde_json::value::RawValue;
-use tokio::time::Instant;
 use troupe_connections::upstream::{OnBehalfOf, UpstreamHandle};
 use troupe_outbound::UpstreamError;
 use troupe_policy::CallContext;
@@ -18,7 +18,6 @@ use troupe_protocol::jsonrpc::edit::{self, ObjectEdits};
 use troupe_protocol::mcp::{Era, Profile, code, method};
 use troupe_protocol::server::ServerName;
 
-use super::exchange::source_of;
 use super::refusal::Refusal;
 use super::{ClientRequest, Gateway};
 use crate::answer::Answer;
@@ -31,26 +30,19 @@ impl Gateway {
     /// The connection to a server for this request. Without an account, a client is listed what everyone is.
     pub(super) async fn connect_as_caller(
         &self,
-        server: &ServerName,
+        call: &CallContext<'_>,
         request: &ClientRequest,
     ) -> Result<UpstreamHandle, Refusal> {
         let on_behalf_of = OnBehalfOf::principal(&request.client.principal);
-        let upstreams = &self.parts.upstreams;
-        let began = Instant::now();
-        let connected = upstreams.get_as(server, &on_behalf_of, self.deadline(server));
-        match connected.await {
+        let (upstreams, server) = (&self.parts.upstreams, call.server);
+        let connection = upstreams.get_as(server, &on_behalf_of, self.deadline(server));
+        let connected = upstreams.connecting(call, pin!(connection)).await;
+        match connected {
             Err(UpstreamError::NeedsAccount { .. }) if is_list(&request.method) => self.connect(server).await,
             Err(UpstreamError::NeedsAccount { server, url }) if opens_addresses(request) => {
                 Err(Refusal::NeedsAccount { server, url })
             }
-            Err(error) => {
-                let (source, principal) = (source_of(&request.endpoint), &request.client.principal);
-                let params = request.params.as_deref();
-                let call = CallContext::new(&source, principal, server, &request.method, params);
-                upstreams.not_connected(&call, began, &error);
-                Err(error.into())
-            }
-            Ok(upstream) => Ok(upstream),
+            connected => Ok(connected?),
         }
     }
 

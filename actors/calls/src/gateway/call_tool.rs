@@ -8,6 +8,7 @@ use serde_json::{Value, json};
 use tokio::time::Instant;
 use troupe_connections::upstream::UpstreamHandle;
 use troupe_outbound::UpstreamError;
+use troupe_policy::early;
 use troupe_protocol::access::Principal;
 use troupe_protocol::jsonrpc::edit::{self, ObjectEdits, json_string};
 use troupe_protocol::jsonrpc::{RawReply, string_of};
@@ -44,7 +45,7 @@ impl Gateway {
     ) -> BoxFuture<'a, Result<Answer, Refusal>> {
         Box::pin(async move {
             let (era, audience) = (request.client.era, Audience::of(&request.client.principal));
-            let endpoint = request.endpoint.clone();
+            let (endpoint, principal) = (request.endpoint.clone(), request.client.principal.clone());
             let params = request.params.as_deref();
             let is_later_round = params.is_some_and(|params| edit::member(params, REQUEST_STATE).is_some());
             let mut advice = "";
@@ -52,6 +53,9 @@ impl Gateway {
                 Ok(answer) => answer,
                 Err(running @ Refusal::Upstream(UpstreamError::StillRunning(_))) => return Err(running),
                 Err(refusal) => {
+                    if !early::is_counted() {
+                        self.count_refusal(&endpoint, &principal, method::TOOLS_CALL, &refusal);
+                    }
                     if matches!(&refusal, Refusal::Upstream(error) if !error.is_certainly_not_executed()) {
                         advice = ". Before you repeat the call, check whether it took effect";
                     }

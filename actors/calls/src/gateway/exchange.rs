@@ -20,7 +20,7 @@ use troupe_connections::upstream::{
     CallOptions, CallTimeout, CallerId, OnBehalfOf, Owner, Question, QuestionsTo, UpstreamHandle,
 };
 use troupe_outbound::ScriptHost;
-use troupe_policy::CallSource;
+use troupe_policy::{CallContext, CallSource};
 use troupe_protocol::jsonrpc::{RawMessage, RawReply, edit};
 use troupe_protocol::mcp::{Era, LogLevel, Profile, meta, method, wants_input};
 use troupe_protocol::server::ServerName;
@@ -159,9 +159,11 @@ impl Gateway {
             && upstreams.has_personal_accounts(server)
             && !upstream.is_of_account();
         if !is_for_everyone {
-            upstream = upstreams
-                .for_clients(upstream, &on_behalf_of, self.deadline(server))
-                .await?;
+            let source = source_of(&endpoint);
+            let mut call = CallContext::new(&source, &client.principal, server, &method, params.as_deref());
+            call.began = Some(began);
+            let own = pin!(upstreams.for_clients(upstream, &on_behalf_of, self.deadline(server)));
+            upstream = upstreams.connecting(&call, own).await?;
         }
         let tool = tool_of_possible_task(&method, &client, params.as_deref());
         let mut exchange = Exchange {

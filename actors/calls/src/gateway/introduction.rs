@@ -37,6 +37,16 @@ impl Gateway {
         client: Era,
         principal: &Principal,
     ) -> Result<Introduction, Refusal> {
+        let introduction = self.introduction(endpoint, client, principal).await;
+        introduction.inspect_err(|refusal| self.count_refusal(endpoint, principal, "", refusal))
+    }
+
+    async fn introduction(
+        &self,
+        endpoint: &Endpoint,
+        client: Era,
+        principal: &Principal,
+    ) -> Result<Introduction, Refusal> {
         match endpoint {
             Endpoint::Aggregate => {
                 let view = self.parts.registry.view();

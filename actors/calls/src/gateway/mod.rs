@@ -12,6 +12,7 @@
 //! - [`call_tool`]: the call inside `call_tool`, and arguments that clients and models get wrong; [`script`]: the calls of `run_script`
 //! - [`offers`]: what a virtual server offers now
 //! - [`introduction`]: how clients are greeted; [`permitted`]: what they are shown; [`refusal`]: why they get no answer
+//! - [`counting`]: refusals in the history of calls
 //! - [`listings`], [`last_lists`], [`client_lists`]: the lists of servers, gathered
 //! - [`exchange`]: a request, and what the server wants of the client before it answers; [`input`]: the same where a modern server
 //!   wants it of a legacy client; [`url_elicitation`]: the same where a legacy server needs a person to visit a web address
@@ -24,6 +25,7 @@ mod account_link;
 mod aggregate;
 mod call_tool;
 mod client_lists;
+mod counting;
 mod exchange;
 pub mod input;
 pub mod introduction;
@@ -54,7 +56,7 @@ use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 use troupe_connections::upstream::{CallOptions, CallTimeout, ParamHeaders, UpstreamHandle, UpstreamsHandle};
 use troupe_outbound::UpstreamError;
-use troupe_policy::CallContext;
+use troupe_policy::{CallContext, early};
 use troupe_protocol::access::{Principal, Role};
 use troupe_protocol::error::Code;
 use troupe_protocol::id::NodeId;
@@ -186,11 +188,16 @@ impl Gateway {
     }
 
     /// The answer to a request. What goes wrong on the way is an answer too.
-    pub async fn answer(&self, mut request: ClientRequest) -> Answer {
+    pub fn answer(&self, request: ClientRequest) -> impl Future<Output = Answer> {
+        early::as_one_request(self.answer_request(request))
+    }
+
+    async fn answer_request(&self, mut request: ClientRequest) -> Answer {
         call_tool::drop_arguments(&mut request);
         let era = request.client.era;
         let audience = Audience::of(&request.client.principal);
-        let is_tool_call = request.method == method::TOOLS_CALL;
+        let requested = request.method.clone();
+        let is_tool_call = requested == method::TOOLS_CALL;
         let (endpoint, principal) = (request.endpoint.clone(), Arc::clone(&request.client.principal));
         let takes_task = is_tool_call && tasks::takes_task(&request.client, request.params.as_deref());
         // Boxed: each is large, and who waits for this would have to have room for all of them at once.
@@ -205,6 +212,11 @@ impl Gateway {
             (_, Endpoint::Server(server)) => Box::pin(self.pass_through(server, request)).await,
             (_, Endpoint::Virtual(name)) => Box::pin(self.answer_for_virtual(name, request)).await,
         };
+        if let Err(refusal) = &answered
+            && !early::is_counted()
+        {
+            self.count_refusal(&endpoint, &principal, &requested, refusal);
+        }
         match answered.map_err(|refusal| self.told_to(audience, refusal)) {
             Err(Refusal::Upstream(UpstreamError::StillRunning(call))) if takes_task => {
                 tasks::of_long_call::created(&call, era)
@@ -307,6 +319,7 @@ impl Gateway {
     /// Why an exposed name leads to no server: its server may be disabled. Callers without access to that server get the general
     /// error.
     pub(super) fn unresolved(&self, principal: &Principal, exposed: &str, unknown: Refusal) -> Refusal {
+        counting::note_unresolved(exposed);
         let view = self.parts.registry.view();
         let is_disabled = |server: &str| {
             let entry = view.get(server);
@@ -371,15 +384,13 @@ impl Gateway {
         server: &ServerName,
         request: &ClientRequest,
     ) -> Result<UpstreamHandle, Refusal> {
+        let (upstreams, source) = (&self.parts.upstreams, source_of(&request.endpoint));
+        let (principal, params) = (&request.client.principal, request.params.as_deref());
+        let mut call = CallContext::new(&source, principal, server, &request.method, params);
         // Callers without access do not start the server, and do not learn its state.
-        self.parts.upstreams.gate().check_server(&CallContext::new(
-            &source_of(&request.endpoint),
-            &request.client.principal,
-            server,
-            &request.method,
-            request.params.as_deref(),
-        ))?;
-        let upstream = self.connect_as_caller(server, request).await?;
+        upstreams.gate().check_server(&call)?;
+        call.began = Some(Instant::now());
+        let upstream = self.connect_as_caller(&call, request).await?;
         let Some(session) = &request.session else {
             return Ok(upstream);
         };
@@ -390,11 +401,12 @@ impl Gateway {
         if request.notifications.is_none() || is_about_task {
             return Ok(upstream);
         }
-        let upstreams = &self.parts.upstreams;
-        let on_behalf_of = session.on_behalf_of();
-        Ok(upstreams
+        let (on_behalf_of, waiting) = (session.on_behalf_of(), upstreams.gate().waiting(&call));
+        let upstream = upstreams
             .in_older_era(upstream, &on_behalf_of, self.deadline(server))
-            .await)
+            .await;
+        waiting.end();
+        Ok(upstream)
     }
 
     /// Until when a server must be ready, and must have answered what Troupe itself asks on the way.

@@ -45,12 +45,11 @@ impl Gateway {
             trace::current(),
         );
         Some(move |node| {
-            let call = CallContext::new(&source, &principal, &server, method::TOOLS_CALL, Some(&params));
+            let mut call = CallContext::new(&source, &principal, &server, method::TOOLS_CALL, Some(&params));
+            call.began = Some(began);
             trace::entered(step, || {
                 upstreams.gate().meter().interruptions.note(node, Some(&server));
-                upstreams
-                    .gate()
-                    .record_unsent(&call, began, Code::NodeUnreachable);
+                upstreams.gate().record_unsent(&call, Code::NodeUnreachable);
             });
         })
     }

@@ -8,7 +8,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use serde_json::value::RawValue;
-use troupe_policy::guards;
+use troupe_policy::{early, guards};
 use troupe_protocol::error::Code;
 use troupe_protocol::jsonrpc::edit::{self, json_string};
 use troupe_protocol::mcp::{Descriptor, Era, ListKind, method, names};
@@ -238,6 +238,7 @@ impl Gateway {
             Some(params) => view::arguments(params, item),
             None => Ok(None),
         };
+        let changed = changed.inspect_err(|_| early::note_target(item.server.clone(), &item.name));
         let mut changed = changed.map_err(not_offered)?;
         if item.exposed_as.is_none() && name != item.name {
             changed = with_member(changed.as_deref().or(params), "name", json_string(&item.name));

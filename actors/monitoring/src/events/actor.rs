@@ -14,7 +14,7 @@ use troupe_protocol::console::{ClusterEvent, ClusterEventKind};
 use troupe_protocol::health::HealthStatus;
 use troupe_protocol::id::NodeId;
 use troupe_protocol::observe::ExitReason;
-use troupe_protocol::server::Audience;
+use troupe_protocol::server::{Audience, name::BUILTIN_SERVER};
 use troupe_protocol::text::shortened;
 use troupe_registry::RegistryHandle;
 use troupe_runtime::{Actor, ActorError, ActorPath, ChildSpec, Context, Mailbox, System};
@@ -262,31 +262,48 @@ impl Events {
         self.events
             .announce("cluster/offline/", offline, describe)
             .await?;
+        self.check_calls().await
+    }
 
-        let Ok(warnings) = self.sources.history.warnings().await else {
+    /// The state of a warning has its server, if any, and its topic.
+    async fn check_calls(&self) -> Result<(), WriteError> {
+        let (history, registry) = (&self.sources.history, self.sources.registry.view());
+        if let Err(error) = history.store_troubles().await {
+            tracing::debug!(%error, "cannot store the warnings about calls yet");
+        }
+        let Ok(warnings) = history.warnings().await else {
             return Ok(());
         };
-        let warnings: BTreeMap<String, _> = warnings
-            .iter()
-            .map(|found| {
-                (
-                    format!(
-                        "{}/{}",
-                        found.warning.subject,
-                        found.tool.as_deref().unwrap_or_default()
-                    ),
-                    found,
-                )
-            })
-            .collect();
-        let describe = |name: &str, _: Option<&str>, _: Option<&str>| {
-            let (server, tool) = name.split_once('/')?;
-            let announcement = sentences::of_calls(server, tool, warnings.get(name).copied());
-            enabled(server).map(|_| event(ClusterEventKind::Server, server, announcement))
+        let mut states = States::new();
+        for found in &warnings {
+            let server = if found.clients.is_empty() {
+                found.warning.subject.as_str()
+            } else {
+                ""
+            };
+            states.extend(
+                found
+                    .id
+                    .clone()
+                    .map(|id| (id, format!("{server} {}", sentences::topic_of(found)))),
+            );
+        }
+        let describe = |id: &str, before: Option<&str>, after: Option<&str>| {
+            let (server, topic) = after.or(before)?.split_once(' ')?;
+            let announcement = match warnings.iter().find(|found| found.id.as_deref() == Some(id)) {
+                Some(found) => sentences::of_calls(found),
+                None if warnings.iter().any(|found| found.warning.subject == server) => (
+                    Severity::Info,
+                    format!("The warning about {topic} ended, but {server} has another."),
+                ),
+                None => (Severity::Info, format!("The warning about {topic} ended.")),
+            };
+            // The removal of a server has its own event.
+            let exists = ["", BUILTIN_SERVER].contains(&server)
+                || registry.enabled().any(|entry| entry.name.as_str() == server);
+            exists.then(|| event(ClusterEventKind::Server, server, announcement))
         };
-        self.events
-            .announce("cluster/calls/", |_| present(&warnings), describe)
-            .await
+        self.events.announce("cluster/calls/", |_| states, describe).await
     }
 
     /// One event for each kind of warning, however many actors have it.

@@ -167,7 +167,7 @@ impl EventsHandle {
             }
             Receiver::Events(webhook) => {
                 for entries in records {
-                    for event in sentences::of_record(entries) {
+                    for event in sentences::of_record(entries, false) {
                         self.until_taken(delivery, || self.send_event(webhook, vault, &event))
                             .await?;
                     }

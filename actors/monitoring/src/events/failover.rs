@@ -9,11 +9,13 @@ use futures::future::{BoxFuture, join_all};
 use troupe_cluster::dispatcher::{decode, encode};
 use troupe_cluster::{ClusterHandle, EntityContext, ObserveTopic, ServiceError};
 use troupe_connections::upstream::{UpstreamsHandle, WeakUpstreams};
-use troupe_policy::InterruptedCalls;
+use troupe_policy::{CallEnd, CallOutcome, InterruptedCalls};
 use troupe_protocol::cluster::{Generation, Member, MemberState, Membership};
 use troupe_protocol::console::{ClusterEvent, ClusterEventKind, Failover};
+use troupe_protocol::error::Code;
 use troupe_protocol::id::NodeId;
 use troupe_protocol::long_call::LongCallState;
+use troupe_protocol::mcp::method;
 use troupe_protocol::server::ServerName;
 use troupe_protocol::time::Timestamp;
 use troupe_protocol::upstream::UpstreamState;
@@ -222,9 +224,31 @@ impl EventsHandle {
             self.states.remove_into(&mut batch, &format!("{OPEN}{id}"));
         }
         (event.severity, event.text) = sentences::of_failover(&event.subject, &failover);
-        event.failover = Some(failover);
+        event.failover = Some(failover.clone());
         self.put_into(&mut batch, event)?;
-        self.write(batch).await
+        self.write(batch).await?;
+        // Only one write in the cluster completes a report.
+        if failover.is_complete {
+            add_unknown_calls_to_history(&failover, sources).await;
+        }
+        Ok(())
+    }
+}
+
+/// The failed node could not count these calls itself.
+async fn add_unknown_calls_to_history(failover: &Failover, sources: &EventSources) {
+    if let Some((records, generation)) = sources.history.records().zip(failover.generation)
+        && let Ok(unknown) = records.unknown_calls(failover.node, generation).await
+    {
+        for call in &unknown.records {
+            let tool = call.name.as_deref().filter(|_| call.method == method::TOOLS_CALL);
+            sources.upstreams.gate().count_ending(&CallEnd {
+                client: &call.principal,
+                server: &call.server,
+                tool: tool.unwrap_or_default(),
+                outcome: CallOutcome::Failed(Code::CallOutcomeUnknown),
+            });
+        }
     }
 }
 

@@ -100,13 +100,13 @@ impl EventsHandle {
         handle
     }
 
-    /// A page of events, newest first. Blocks.
+    /// A page of events, newest first. With `names_all`, changes also name rules, limits, guards and secrets. Blocks.
     ///
     /// # Errors
     /// When the store cannot read.
-    pub fn list(&self, query: &ClusterEventQuery) -> Result<ClusterEventPage, StoreError> {
+    pub fn list(&self, query: &ClusterEventQuery, names_all: bool) -> Result<ClusterEventPage, StoreError> {
         let limit = query.limit.unwrap_or(PAGE_ITEMS_DEFAULT).clamp(1, PAGE_ITEMS_MAX) as usize;
-        let mut items = self.changes(query, limit)?;
+        let mut items = self.changes(query, limit, names_all)?;
         let items_max = items.len() + limit;
         for record in self.events.scan_prefix("").rev() {
             let (_, event) = record?;
@@ -124,7 +124,12 @@ impl EventsHandle {
     }
 
     /// The newest matching events of the audit chain: more than `limit`, if there are more.
-    fn changes(&self, query: &ClusterEventQuery, limit: usize) -> Result<Vec<ClusterEvent>, StoreError> {
+    fn changes(
+        &self,
+        query: &ClusterEventQuery,
+        limit: usize,
+        names_all: bool,
+    ) -> Result<Vec<ClusterEvent>, StoreError> {
         let mut changes = Vec::new();
         let is_wanted = query.kind.is_none_or(|kind| kind == ClusterEventKind::Change);
         let Some(chain) = self.audit.chain().filter(|_| is_wanted) else {
@@ -132,7 +137,7 @@ impl EventsHandle {
         };
         let from = position_at(query.since.map_or(0, |since| since.unix_ms()));
         for entries in chain.after(from).rev().take(EVENTS_MAX) {
-            for event in sentences::of_record(&entries?) {
+            for event in sentences::of_record(&entries?, names_all) {
                 if query.matches(&event) && query.since.is_none_or(|since| event.at >= since) {
                     changes.push(event);
                 }

@@ -1,7 +1,7 @@
 //! The texts of events. Pure.
 
 use troupe_protocol::access::{AuditEvent, AuditOutcome};
-use troupe_protocol::api::Severity;
+use troupe_protocol::api::{Severity, Warning};
 use troupe_protocol::cluster::{Member, MemberState, Membership};
 use troupe_protocol::console::{Attention, ClusterEvent, ClusterEventKind, Failover};
 use troupe_protocol::text::counted;
@@ -13,7 +13,7 @@ pub type Announcement = (Severity, String);
 const RECORD_EVENTS_MAX: usize = 50;
 
 /// The audited actions that can explain a change in the calls. Operators read these, so `{}` stands only for subjects that they know.
-const CHANGES: [(&str, &str); 28] = [
+const CHANGES: [(&str, &str); 29] = [
     ("server.register", "added the server {}"),
     ("server.import", "imported servers"),
     ("server.change", "changed the server {}"),
@@ -40,6 +40,7 @@ const CHANGES: [(&str, &str); 28] = [
     ("actor.suspend", "suspended the actor {}"),
     ("actor.resume", "resumed the actor {}"),
     ("tool.expect", "set the expected duration of {}"),
+    ("warning.dismiss", "dismissed a warning about {}"),
     ("actor.drain", "drained the actor {}"),
     ("actor.kill", "killed the actor {}"),
 ];
@@ -58,6 +59,7 @@ pub fn event(
         severity,
         subject: subject.to_owned(),
         text,
+        object: None,
         failover: None,
     }
 }
@@ -83,12 +85,36 @@ pub fn of_change(action: &AuditEvent) -> Option<ClusterEvent> {
     Some(change)
 }
 
+/// The event of a change with its object. `names_all` is for readers of the audit log.
+fn with_object(action: &AuditEvent, names_all: bool) -> Option<ClusterEvent> {
+    let mut event = of_change(action)?;
+    let (noun, verb) = action.action.split_once('.')?;
+    let name = match noun {
+        "server" | "virtual" if !event.subject.is_empty() => event.subject.as_str(),
+        "access" | "limit" | "guard" | "secret" if names_all => {
+            event.text = format!("{}: {}.", event.text.trim_end_matches('.'), action.subject);
+            match noun {
+                "access" => action
+                    .subject
+                    .rsplit_once(", named ")
+                    .map_or("", |(_, name)| name),
+                _ => action.subject.as_str(),
+            }
+        }
+        _ => return Some(event),
+    };
+    event.object = (verb != "remove").then(|| format!("{noun}/{name}"));
+    Some(event)
+}
+
 /// The events for the entries of one record of the audit chain, oldest first.
-pub fn of_record(entries: &[AuditEvent]) -> Vec<ClusterEvent> {
-    let mut events: Vec<ClusterEvent> = entries.iter().filter_map(of_change).collect();
+pub fn of_record(entries: &[AuditEvent], names_all: bool) -> Vec<ClusterEvent> {
+    let events = entries.iter().filter_map(|action| with_object(action, names_all));
+    let mut events: Vec<ClusterEvent> = events.collect();
     if events.len() > RECORD_EVENTS_MAX {
         events[0].text = format!("{} made {} changes.", entries[0].principal, events.len());
         events[0].subject.clear();
+        events[0].object = None;
         events.truncate(1);
     }
     events
@@ -118,21 +144,33 @@ pub fn of_member(name: &str, before: Option<&str>, after: Option<&str>) -> Annou
     (Severity::Info, format!("{name} {what}."))
 }
 
-/// The beginning or end of a warning about calls. It leaves out the server's message, because events leave the cluster.
-pub fn of_calls(server: &str, tool: &str, found: Option<&Attention>) -> Announcement {
-    let text = match (found, tool) {
-        (
-            Some(Attention {
-                client: Some(client), ..
-            }),
-            _,
-        ) => format!("Calls to {server} began to fail, mostly those of {client}."),
-        (Some(_), "") => format!("Calls to {server} began to fail."),
-        (Some(slow), _) => format!("{}.", slow.warning.text),
-        (None, "") => format!("The warning about failed calls to {server} ended."),
-        (None, _) => format!("The warning about the duration of {server}/{tool} ended."),
+fn place_of(found: &Attention) -> String {
+    match &found.tool {
+        Some(tool) => format!("{}/{tool}", found.warning.subject),
+        None => found.warning.subject.clone(),
+    }
+}
+
+/// What a warning about calls is about, for the event of its end.
+pub fn topic_of(found: &Attention) -> String {
+    match found.warning.code.as_str() {
+        Warning::CALLS_FAILING => format!("failed calls to {}", place_of(found)),
+        Warning::CALLS_SLOW => format!("the duration of {}", place_of(found)),
+        _ => format!("requests that end with {}", found.warning.subject),
+    }
+}
+
+/// The beginning of a warning about calls. It leaves out the server's message, because events leave the cluster.
+pub fn of_calls(found: &Attention) -> Announcement {
+    let text = match (found.warning.code.as_str(), &found.client) {
+        (Warning::CALLS_FAILING, Some(client)) => format!(
+            "Calls to {} began to fail, mostly those of {client}.",
+            place_of(found)
+        ),
+        (Warning::CALLS_FAILING, None) => format!("Calls to {} began to fail.", place_of(found)),
+        _ => format!("{}.", found.warning.text),
     };
-    (found.map_or(Severity::Info, |found| found.warning.severity), text)
+    (found.warning.severity, text)
 }
 
 pub fn of_failover(name: &str, failover: &Failover) -> Announcement {

@@ -1,12 +1,14 @@
-//! Counts calls in a bounded number of rows for each step of time. Pure.
+//! Counts calls in a bounded number of rows for each step of time, and notes when the last ones ended.
 
-use std::collections::{BTreeMap, HashMap};
+use std::collections::{BTreeMap, HashMap, VecDeque};
 use std::hash::BuildHasher;
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
-use troupe_policy::{FinishedCall, OTHER};
+use troupe_policy::{CallEnd, FinishedCall, OTHER};
+use troupe_protocol::call_fault::{Fault, fault};
 use troupe_protocol::call_record::CallRecordOutcome;
+use troupe_protocol::error::Code;
 use troupe_protocol::id::NodeId;
 use troupe_protocol::mcp::method;
 
@@ -16,15 +18,20 @@ pub const KEPT_S: i64 = 7 * 24 * HOUR_S;
 pub const STEPS_S: [(i64, i64); 3] = [(10, HOUR_S), (300, 24 * HOUR_S), (HOUR_S, KEPT_S)];
 /// After so many rows of answered calls, or of others, the next rows of a step have one name less.
 pub const ROWS_PER_DETAIL: usize = 250;
+/// So many of the last calls of a tool or client are known one by one.
+pub const TRAIL_CALLS_MAX: usize = 20;
 const NAME_BYTES_MAX: usize = 128;
 const BUCKETS_PER_DOUBLING: f64 = 8.0;
 
+/// When a call ended, in microseconds, and how many milliseconds it took.
+pub type End = (i64, u64);
+
 /// A histogram: numbers of calls by the logarithm of their microseconds.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
-pub struct Durations(BTreeMap<u8, u64>);
+pub struct Durations(pub BTreeMap<u8, u64>);
 
 impl Durations {
-    fn count(&mut self, duration: Duration) {
+    pub fn count(&mut self, duration: Duration) {
         let bucket = (duration.as_secs_f64() * 1e6).log2() * BUCKETS_PER_DOUBLING;
         *self.0.entry(bucket.round() as u8).or_default() += 1;
     }
@@ -50,10 +57,11 @@ impl Durations {
 }
 
 /// What the calls of a row have in common.
-#[derive(Debug, Clone, Copy, PartialEq, Hash, Serialize, Deserialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct Series<Text = String> {
+    /// Empty for a request that named no registered server, or had no valid credentials.
     pub server: Text,
-    /// Empty for resources and prompts.
+    /// Empty for resources, prompts and unknown tools.
     pub tool: Text,
     pub client: Text,
     pub outcome: CallRecordOutcome,
@@ -81,6 +89,21 @@ impl<Text> Series<Text> {
     }
 }
 
+impl Series {
+    /// Troupe's error code. A server's message is none, whatever it looks like.
+    pub fn code(&self) -> Option<Code> {
+        if self.outcome == CallRecordOutcome::ToolError {
+            return None;
+        }
+        self.error.split_once(':')?.0.parse().ok()
+    }
+
+    /// `None` for results, and for normal steps of the protocol.
+    pub fn fault(&self) -> Option<Fault> {
+        fault(self.outcome, self.code())
+    }
+}
+
 /// The calls of one series in one step, through one run of one node. Pinned, because nodes exchange it.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct Row {
@@ -99,6 +122,7 @@ pub struct Row {
 struct Count {
     series: Series,
     durations: Durations,
+    latest: VecDeque<End>,
     row_id: Option<i64>,
 }
 
@@ -112,22 +136,62 @@ pub struct Counts {
 
 impl Counts {
     pub fn count(&mut self, call: &FinishedCall) {
-        let (outcome, code) = call.outcome.in_record();
-        let own_error = code.map(|code| format!("{code}: {}", code.entry().title));
         // Addresses of resources are private.
-        let tool = call
-            .name
-            .as_deref()
-            .filter(|_| call.method == method::TOOLS_CALL)
-            .unwrap_or_default();
-        let series = Series {
-            server: call.server.as_str(),
-            tool: &tool[..tool.floor_char_boundary(NAME_BYTES_MAX)],
+        let tool = call.name.as_deref().filter(|_| call.method == method::TOOLS_CALL);
+        let ending = CallEnd {
             client: call.principal.as_str(),
-            outcome,
-            error: own_error.as_deref().or(call.error.as_deref()).unwrap_or_default(),
+            server: call.server.as_str(),
+            tool: tool.unwrap_or_default(),
+            outcome: call.outcome,
         };
-        self.entry(series).durations.count(call.duration);
+        self.add(&ending, call.error.as_deref(), call.duration);
+    }
+
+    pub fn count_ending(&mut self, ending: &CallEnd<'_>) {
+        self.add(ending, None, Duration::ZERO);
+    }
+
+    fn add(&mut self, ending: &CallEnd<'_>, message: Option<&str>, duration: Duration) {
+        let (outcome, code) = ending.outcome.in_record();
+        let own_error = code.map(|code| format!("{code}: {}", code.entry().title));
+        // These say that a name may be made up.
+        let (server, tool) = match code {
+            Some(Code::ServerNotFound) => ("", ""),
+            Some(Code::ToolNotFound | Code::ServerDisabled | Code::AccountNeeded) => (ending.server, ""),
+            _ => (ending.server, ending.tool),
+        };
+        let series = Series {
+            server,
+            tool: &tool[..tool.floor_char_boundary(NAME_BYTES_MAX)],
+            client: ending.client,
+            outcome,
+            error: own_error.as_deref().or(message).unwrap_or_default(),
+        };
+        let count = self.entry(series);
+        count.durations.count(duration);
+        if count.latest.len() == TRAIL_CALLS_MAX {
+            count.latest.pop_front();
+        }
+        // The start of a call is only known to the millisecond, which would mix up quick calls.
+        let now_us = jiff::Timestamp::now().as_microsecond();
+        count.latest.push_back((now_us, duration.as_millis() as u64));
+    }
+
+    /// Removes the tool names that no server has confirmed, because Troupe refused or lost the call, and that their server does not
+    /// list. Nothing may be counted afterwards.
+    pub fn forget_unlisted_tools(&mut self, mut is_unlisted: impl FnMut(&str, &str) -> bool) {
+        for Count { series, .. } in self.by_hash.values_mut() {
+            // Lists leave out a held tool.
+            let is_unconfirmed = series.code().is_some_and(|code| code != Code::ToolHeld);
+            if is_unconfirmed && !series.tool.is_empty() && is_unlisted(&series.server, &series.tool) {
+                series.tool.clear();
+            }
+        }
+    }
+
+    /// The last calls of each series.
+    pub fn latest(&self) -> impl Iterator<Item = (&Series, &VecDeque<End>)> {
+        self.by_hash.values().map(|count| (&count.series, &count.latest))
     }
 
     fn entry(&mut self, mut series: Series<&str>) -> &mut Count {
@@ -136,7 +200,10 @@ impl Counts {
         for detail in 0..*rows / ROWS_PER_DETAIL {
             match detail {
                 _ if self.by_hash.contains_key(&hash) => break,
-                0 if !series.error.is_empty() => series.error = OTHER,
+                // Troupe's codes are few, and decide whose fault a failure is.
+                0 if series.outcome == CallRecordOutcome::ToolError && !series.error.is_empty() => {
+                    series.error = OTHER
+                }
                 0 => {}
                 1 => series.client = OTHER,
                 2 => series.tool = OTHER,
@@ -150,6 +217,7 @@ impl Counts {
             Count {
                 series: series.map(|text| (*text).to_owned()),
                 durations: Durations::default(),
+                latest: VecDeque::new(),
                 row_id: None,
             }
         })
@@ -199,5 +267,50 @@ impl OwnSteps {
             }
         }
         rows
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use troupe_policy::CallOutcome;
+
+    use super::*;
+
+    #[test]
+    fn every_code_keeps_its_fault_in_a_full_step() {
+        let mut counts = Counts::default();
+        for number in 0..ROWS_PER_DETAIL {
+            let ending = CallEnd {
+                client: "ada",
+                server: "shop",
+                tool: "order",
+                outcome: CallOutcome::ServerError,
+            };
+            counts.add(&ending, Some(&format!("T4001: {number}")), Duration::ZERO);
+        }
+        // A cancellation has an outcome instead of a code.
+        for entry in Code::TABLE
+            .iter()
+            .filter(|entry| entry.code != Code::CallCancelled)
+        {
+            let outcome = CallOutcome::early(entry.code);
+            counts.count_ending(&CallEnd {
+                client: "ada",
+                server: "",
+                tool: "",
+                outcome,
+            });
+            let rows = counts.by_hash.values().map(|count| &count.series);
+            let faults: Vec<_> = rows
+                .filter(|row| row.code() == Some(entry.code))
+                .map(Series::fault)
+                .collect();
+            assert_eq!(
+                faults,
+                [fault(CallRecordOutcome::Lost, Some(entry.code))],
+                "{}",
+                entry.code
+            );
+        }
     }
 }

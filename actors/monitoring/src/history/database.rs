@@ -10,8 +10,9 @@ use troupe_protocol::wire;
 use troupe_store::files;
 
 use super::HistoryError;
-use super::counting::{Row, STEPS_S, Series};
+use super::counting::{KEPT_S, Row, STEPS_S, Series};
 use super::report::Period;
+use super::trail::{TRAIL_ROW_S, TRAIL_STEP_S};
 
 /// At most 1 GiB. A commit does not wait for the disk: a power cut may cost the last rows, but no consistency.
 const SCHEMA: &str = "
@@ -167,6 +168,19 @@ impl Database {
         })
     }
 
+    /// The start of the oldest step of at least this length. Of steps that overlap, the shortest counts.
+    pub fn first_step_s(&mut self, step_s_min: i64) -> Result<Option<i64>, HistoryError> {
+        self.with(|connection, _| {
+            let mut select = connection.prepare("SELECT min(at_s) FROM calls WHERE step_s = ?")?;
+            let mut firsts = Vec::new();
+            for (step_s, _) in STEPS_S.into_iter().filter(|(step_s, _)| *step_s >= step_s_min) {
+                let first_s: Option<i64> = select.query_row([step_s], |row| row.get(0))?;
+                firsts.extend(first_s.map(|at_s| (at_s + step_s, step_s, at_s)));
+            }
+            Ok(firsts.into_iter().min().map(|(_, _, at_s)| at_s))
+        })
+    }
+
     /// Removes old steps, now and then.
     pub fn prune(&mut self, now_s: i64) -> Result<(), HistoryError> {
         if self.pruned_at_s.abs_diff(now_s) < PRUNE_EVERY_S {
@@ -174,7 +188,7 @@ impl Database {
         }
         self.pruned_at_s = now_s;
         self.with(|connection, versions| {
-            for (step_s, kept_s) in STEPS_S {
+            for (step_s, kept_s) in STEPS_S.into_iter().chain([(TRAIL_STEP_S, KEPT_S + TRAIL_ROW_S)]) {
                 connection.execute(
                     "DELETE FROM calls WHERE step_s = ? AND at_s < ?",
                     [step_s, now_s - kept_s - step_s],

@@ -9,11 +9,12 @@
 //!
 //! # Layout
 //! - here: the actor and its handle
-//! - `counting`: calls into rows; `report`: rows into totals; `troubles`: totals into warnings. All pure
+//! - `counting`: calls into rows; `report`: rows into totals; `trail`: the last calls of each tool and client, in order
+//! - `troubles`: the judge of health; `wording`: its warnings; `warnings`: the part of the handle that runs both
 //! - `database`: the rows on disk; `key_uses`: when each API key was last used at any node
 //!
-//! State: local, and copied to all nodes (`history/` in the data folder); expected durations are replicated. The rows change too often for
-//! the replicated log, and for sled's synchronous file.
+//! State: local, and copied to all nodes (`history/` in the data folder); expected durations and troubles are replicated. The rows change
+//! too often for the replicated log, and for sled's synchronous file.
 
 mod counting;
 mod database;
@@ -21,10 +22,14 @@ mod key_uses;
 mod report;
 #[cfg(test)]
 mod tests;
+mod trail;
 mod troubles;
+mod warnings;
+mod wording;
 
+use std::cell::LazyCell;
 use std::collections::BTreeMap;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -33,17 +38,17 @@ use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 use serde_json::value::RawValue;
-use tokio::time::Instant;
 use troupe_cluster::dispatcher::{decode, encode};
 use troupe_cluster::shared_status::{Page, Reader, SharedStatus, read_all};
 use troupe_cluster::{ClusterHandle, EntityContext, ObserveTopic, ServiceError};
 use troupe_identity::access::AccessHandle;
 use troupe_policy::call_records::CallRecordsHandle;
-use troupe_policy::{CallRecorder, FinishedCall, RunningId};
+use troupe_policy::{CallEnd, CallRecorder, FinishedCall, RunningId};
 use troupe_protocol::access::Role;
-use troupe_protocol::console::{Attention, CallHistory, CallHistoryQuery};
+use troupe_protocol::console::{CallHistory, CallHistoryQuery};
 use troupe_protocol::error::{Code, Coded};
 use troupe_protocol::id::NodeId;
+use troupe_protocol::time::Timestamp;
 use troupe_runtime::{
     Actor, ActorError, ActorPath, ChildSpec, Context, Deadline, ExitReason, Mailbox, Message, System,
 };
@@ -52,14 +57,17 @@ use troupe_store::{ReplicatedTree, Store, WriteError};
 use self::counting::{Counts, KEPT_S, OwnSteps, Row};
 use self::database::{Database, Versions};
 use self::report::{Period, Report};
-use self::troubles::{RecentCalls, UsualDurations};
+use self::trail::{CallsBySubject, OwnTrails, TRAIL_STEP_S};
+use self::troubles::{Trouble, UsualDurations};
+use self::warnings::Verdict;
+
+pub use self::troubles::{Offer, Offers};
 
 const TOPIC: ObserveTopic = ObserveTopic::new("history");
 const CHANGES_TOPIC: ObserveTopic = ObserveTopic::new("history_changes");
 const MAILBOX_MESSAGES_MAX: u32 = 16;
 const EVERY: Duration = Duration::from_secs(1);
 const FETCHED_WITHIN: Duration = Duration::from_secs(2);
-const WARNINGS_FRESH_FOR: Duration = Duration::from_secs(2);
 
 /// Who sees the error messages of servers.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -88,6 +96,14 @@ pub enum HistoryError {
     Period(u32),
     #[error("cannot use the history of calls in the data folder ({0}); check the disk")]
     Storage(String),
+    #[error("no warning has the ID {0:?}; see `troupe status`")]
+    NoWarning(String),
+    #[error(
+        "a warning cannot be dismissed while nodes of an earlier release are in the cluster; finish the upgrade"
+    )]
+    EarlierRelease,
+    #[error("{1}")]
+    NotWritten(Code, String),
 }
 
 impl Coded for HistoryError {
@@ -95,6 +111,9 @@ impl Coded for HistoryError {
         match self {
             Self::Period(_) => Code::InvalidField,
             Self::Storage(_) => Code::StoreUnavailable,
+            Self::NoWarning(_) => Code::NotFound,
+            Self::EarlierRelease => Code::WireVersionUnsupported,
+            Self::NotWritten(code, _) => *code,
         }
     }
 }
@@ -103,8 +122,11 @@ impl Coded for HistoryError {
 type ExpectedDurations = ReplicatedTree<BTreeMap<String, u32>>;
 
 /// Opens the trees of this family, for the list of all trees.
-pub fn open_trees(store: &Store) -> ExpectedDurations {
-    store.replicated("expected_durations", 1)
+pub fn open_trees(store: &Store) -> (ExpectedDurations, ReplicatedTree<Trouble>) {
+    (
+        store.replicated("expected_durations", 1),
+        store.replicated("call_troubles", 1),
+    )
 }
 
 /// Counts calls and reports on them. Cheap to clone.
@@ -112,26 +134,42 @@ pub fn open_trees(store: &Store) -> ExpectedDurations {
 pub struct HistoryHandle(Arc<Shared>);
 
 struct Shared {
+    store: Store,
     cluster: ClusterHandle,
     /// Gets each call next.
     records: Option<CallRecordsHandle>,
     error_messages: ErrorMessages,
     expected: ExpectedDurations,
+    troubles: ReplicatedTree<Trouble>,
+    offers: OnceLock<Box<dyn Fn() -> Offers + Send + Sync>>,
     unwritten: Mutex<Counts>,
     stored: Mutex<Stored>,
     changes: Arc<SharedStatus>,
-    warnings: tokio::sync::Mutex<Option<(Instant, Vec<Attention>)>>,
+    verdict: Arc<tokio::sync::Mutex<Option<Arc<Verdict>>>>,
 }
 
 struct Stored {
     database: Database,
     own: OwnSteps,
+    own_trails: OwnTrails,
+    /// Those of all nodes, from the first verdict on.
+    trails: Option<CallsBySubject>,
     usual: UsualDurations,
 }
 
 impl CallRecorder for HistoryHandle {
     fn record(&self, mut call: FinishedCall) {
         self.count(&mut call);
+        if let Some(records) = &self.0.records {
+            records.record(call);
+        }
+    }
+
+    fn count_ending(&self, ending: &CallEnd<'_>) {
+        self.0.unwritten.lock().count_ending(ending);
+    }
+
+    fn record_counted(&self, call: FinishedCall) {
         if let Some(records) = &self.0.records {
             records.record(call);
         }
@@ -167,19 +205,25 @@ impl HistoryHandle {
         records: Option<CallRecordsHandle>,
         error_messages: ErrorMessages,
     ) -> Self {
+        let (expected, troubles) = open_trees(store);
         let shared = Arc::new(Shared {
+            store: store.clone(),
             stored: Mutex::new(Stored {
                 database: Database::new(store.folder()),
                 own: OwnSteps::new(cluster.node_id()),
+                own_trails: OwnTrails::new(cluster.node_id()),
+                trails: None,
                 usual: UsualDurations::default(),
             }),
             cluster,
             records,
             error_messages,
-            expected: open_trees(store),
+            expected,
+            troubles,
+            offers: OnceLock::new(),
             unwritten: Mutex::default(),
             changes: Arc::default(),
-            warnings: tokio::sync::Mutex::default(),
+            verdict: Arc::default(),
         });
         let weak = Arc::downgrade(&shared);
         let answer = move |question: Bytes, _: EntityContext| -> BoxFuture<'static, _> {
@@ -230,47 +274,18 @@ impl HistoryHandle {
         let period = Period::of(&query, now_s())?;
         let mut report = Report::new(period, self.0.error_messages.are_shown_to(role));
         self.with(move |stored| {
-            stored.database.scan(period, &query, |row| report.add(&row))?;
-            Ok(report.finish(jiff::Timestamp::now().into()))
+            stored.database.scan(period, &query, |row| {
+                if query.clients.is_empty() || query.clients.contains(&row.series.client) {
+                    report.add(&row);
+                }
+            })?;
+            let first_s = stored.database.first_step_s(period.step_s)?;
+            Ok(CallHistory {
+                first_call_at: first_s.map(|at_s| Timestamp::from_unix_ms(at_s * 1_000)),
+                ..report.finish(jiff::Timestamp::now().into())
+            })
         })
         .await
-    }
-
-    /// Warnings about the calls of the last minutes, as operators may see them.
-    ///
-    /// # Errors
-    /// When the disk fails.
-    pub async fn warnings(&self) -> Result<Vec<Attention>, HistoryError> {
-        let mut known = self.0.warnings.lock().await;
-        if let Some((_, warnings)) = known.as_ref().filter(|(at, _)| at.elapsed() < WARNINGS_FRESH_FOR) {
-            return Ok(warnings.clone());
-        }
-        let (expected, shows_messages) = (
-            self.0.expected.clone(),
-            self.0.error_messages.are_shown_to(Role::Operator),
-        );
-        let finding = self.with(move |Stored { database, usual, .. }| {
-            let (mut recent, all) = (RecentCalls::default(), CallHistoryQuery::default());
-            database.scan(RecentCalls::period(now_s()), &all, |row| recent.add(row))?;
-            if !recent.is_empty()
-                && let Some(mut later) = usual.successor(now_s())
-            {
-                database.scan(later.period, &all, |row| later.add(row))?;
-                *usual = later;
-            }
-            let usual_ms = |server: &str, tool: &str| {
-                let stated = expected
-                    .get(server)
-                    .ok()
-                    .flatten()
-                    .and_then(|tools| tools.get(tool).copied());
-                stated.map(f64::from).or_else(|| usual.of(server, tool))
-            };
-            Ok(recent.warnings(shows_messages, usual_ms))
-        });
-        let warnings = finding.await?;
-        *known = Some((Instant::now(), warnings.clone()));
-        Ok(warnings)
     }
 
     /// Sets how long a tool usually takes; 0 removes the value.
@@ -282,7 +297,7 @@ impl HistoryHandle {
         tools.insert(tool.to_owned(), duration_ms);
         tools.retain(|_, duration_ms| *duration_ms > 0);
         self.0.expected.put(server, &tools).await?;
-        *self.0.warnings.lock().await = None;
+        *self.0.verdict.lock().await = None;
         Ok(())
     }
 
@@ -298,17 +313,32 @@ impl HistoryHandle {
     }
 
     async fn write(&self) -> Result<(), HistoryError> {
-        let (calls, now_s) = (std::mem::take(&mut *self.0.unwritten.lock()), now_s());
-        let rows = self.with(move |Stored { database, own, .. }| {
-            let rows = own.add(&calls, now_s);
-            database.prune(now_s).map(|()| rows)
+        let (mut calls, now_s) = (std::mem::take(&mut *self.0.unwritten.lock()), now_s());
+        let shared = Arc::clone(&self.0);
+        let rows = self.with(move |stored| {
+            let offers = LazyCell::new(|| shared.offers.get().map(|offers| offers()).unwrap_or_default());
+            calls.forget_unlisted_tools(|server, tool| {
+                let tools = offers.get(server).map(|offer| &offer.tools);
+                tools.is_some_and(|tools| !tools.is_empty() && !tools.contains(tool))
+            });
+            let mut rows = stored.own.add(&calls, now_s);
+            rows.extend(stored.own_trails.add(calls.latest(), now_s));
+            stored.database.prune(now_s).map(|()| rows)
         });
         self.put(rows.await?).await
     }
 
     async fn put(&self, rows: Vec<Row>) -> Result<(), HistoryError> {
         if !rows.is_empty() {
-            self.with(move |stored| stored.database.put(&rows)).await?;
+            let written = self.with(move |stored| {
+                if let Some(trails) = &mut stored.trails {
+                    for row in rows.iter().filter(|row| row.step_s == TRAIL_STEP_S) {
+                        trails.add_trail(row);
+                    }
+                }
+                stored.database.put(&rows)
+            });
+            written.await?;
             self.0.changes.publish("rows", String::new());
         }
         Ok(())
@@ -363,6 +393,10 @@ impl Reader for ChangedNodes {
 
 fn now_s() -> i64 {
     jiff::Timestamp::now().as_second()
+}
+
+fn now_us() -> i64 {
+    jiff::Timestamp::now().as_microsecond()
 }
 
 struct History {

@@ -61,6 +61,9 @@ impl Sum {
         let calls = row.durations.calls();
         self.totals.calls += calls;
         self.totals.failed += if row.series.has_failed() { calls } else { 0 };
+        if row.series.outcome == CallRecordOutcome::Cancelled {
+            self.totals.cancelled += calls;
+        }
         match row.series.outcome {
             CallRecordOutcome::Refused => self.totals.refused += calls,
             _ => self.durations.add(&row.durations),
@@ -141,6 +144,7 @@ impl Report {
         CallHistory {
             since: time(self.period.since_s),
             until: time(self.period.until_s).min(now),
+            first_call_at: None,
             step_s: self.period.step_s as u32,
             total: self.total.totals(),
             steps: self.steps.into_iter().map(step).collect(),
@@ -169,8 +173,8 @@ fn worst(groups: Groups, groups_max: usize) -> Vec<CallGroup> {
     let mut groups: Vec<CallGroup> = groups.into_iter().map(group).collect();
     groups.sort_by_key(|CallGroup { totals, .. }| {
         Reverse((
+            totals.failed + totals.refused + totals.cancelled,
             totals.failed,
-            totals.refused,
             totals.p95_ms.map(|ms| ms as u64),
             totals.calls,
         ))

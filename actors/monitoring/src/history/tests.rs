@@ -1,3 +1,5 @@
+mod endings;
+
 use tempfile::TempDir;
 use troupe_cluster::pinned::Pinned;
 use troupe_policy::{CallOutcome, CallSource, InterruptedCalls};
@@ -19,6 +21,7 @@ fn call(tool: &str, client: &str, duration_ms: u64, error: Option<&str>) -> Fini
         name: Some(tool.into()),
         params: None,
         rule: None,
+        decided_by: None,
         approved_by: None,
         guards: Vec::new(),
         error: error.map(str::to_owned),
@@ -152,35 +155,27 @@ fn many_names_cost_detail_but_no_call_and_no_failure() {
 }
 
 #[test]
-fn warnings_name_the_cause_and_compare_a_tool_with_itself() {
-    let texts = |failed: usize, duration_ms, usual_ms: Option<f64>| {
-        let calls = [
-            vec![call("order", "bot", 1, Some("disk full")); failed],
-            vec![call("report", "ada", duration_ms, None); 5],
-        ];
-        let (rows, mut recent) = (Node::new().count(NOW_S, calls.concat()), RecentCalls::default());
-        rows.into_iter()
-            .filter(|row| row.step_s == 10)
-            .for_each(|row| recent.add(row));
-        let warnings = recent.warnings(true, |_, _| usual_ms).into_iter();
-        warnings
-            .map(|found| found.warning.text)
-            .collect::<Vec<_>>()
-            .join("; ")
-    };
-    assert_eq!(
-        texts(15, 1, None),
-        "shop: 75 % of calls failed in the last 5 minutes (15 of 20), all from bot: “disk full”"
-    );
-    assert_eq!(texts(0, 7_000, None), "shop/report takes 7.1 s (median)");
-    assert_eq!(
-        texts(0, 2_100, Some(50.0)),
-        "shop/report takes 2.1 s (median), usually 0.05 s"
-    );
-    assert_eq!(
-        texts(4, 2_100, None) + &texts(0, 7_000, Some(6_000.0)) + &texts(0, 90, Some(1.0)),
-        ""
-    );
+fn trails_reach_other_nodes_and_add_nothing_to_the_totals() {
+    let (mut nodes, mut counts) = ([(); 2].map(|()| Node::new()), Counts::default());
+    counts.count(&call("order", "bot", 7, Some("disk full")));
+    let rows = OwnTrails::new(NodeId::from_ulid(ulid::Ulid(1))).add(counts.latest(), NOW_S);
+    nodes[0].database.put(&rows).unwrap();
+    fetch(&mut nodes, 1, 0);
+    assert_eq!(nodes[1].database.later_than(&Versions::new()).unwrap().0, rows);
+    assert_eq!((rows.len(), nodes[1].report(KEPT_S, true).total.calls), (2, 0));
+    nodes[1].database.prune(NOW_S + KEPT_S + 24 * HOUR_S).unwrap();
+    assert!(nodes[1].database.versions().unwrap().is_empty());
+}
+
+#[test]
+fn the_history_begins_with_its_shortest_step() {
+    let mut node = Node::new();
+    assert_eq!(node.database.first_step_s(10), Ok(None));
+    node.count(NOW_S + 725, [call("order", "bot", 1, None)]);
+    assert_eq!(node.database.first_step_s(10), Ok(Some(NOW_S + 720)));
+    assert_eq!(node.database.first_step_s(300), Ok(Some(NOW_S + 600)));
+    node.database.prune(NOW_S + 2 * HOUR_S).unwrap();
+    assert_eq!(node.database.first_step_s(10), Ok(Some(NOW_S + 600)));
 }
 
 #[test]

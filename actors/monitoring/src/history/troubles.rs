@@ -1,175 +1,260 @@
-//! Finds failing servers and slow tools in the calls of the last minutes. Pure.
+//! The one measure of health. Pure.
+//!
+//! The judge compares the stored troubles with the trails and with the steps of the last minutes, and returns the troubles as they should
+//! be stored. Every node shows that result; only the leader writes it. Whatever silence must not change is therefore in a [`Trouble`].
+//!
+//! # Layout
+//! - here: what is judged, and what is stored; `seen`: the calls that count for one subject
+//! - `failing`, `slow`, `refused`: when each kind of warning begins and ends
 
-use std::collections::BTreeMap;
+mod failing;
+mod refused;
+mod seen;
+mod slow;
+#[cfg(test)]
+mod tests;
 
+use std::collections::{BTreeMap, BTreeSet};
+
+use serde::{Deserialize, Serialize};
 use troupe_policy::OTHER;
-use troupe_protocol::api::{Severity, Warning};
-use troupe_protocol::call_record::CallRecordOutcome;
-use troupe_protocol::console::Attention;
 
-use super::counting::{Durations, HOUR_S, KEPT_S, Row, Series};
-use super::report::{Period, shown_error};
+use self::failing::Background;
+use super::counting::{HOUR_S, KEPT_S};
+use super::report::Period;
+use super::trail::{Calls, CallsBySubject, Kind, SECOND_US, Subject};
 
-const RECENT_MINUTES: i64 = 5;
-const FAILED_CALLS_MIN: u64 = 5;
-const FAILED_PERCENT_MIN: u64 = 20;
-const SLOW_CALLS_MIN: u64 = 3;
-/// A tool is slow if it takes so many times as long as usual, and at least [`SLOW_MS_MIN`].
-const SLOW_FACTOR: f64 = 3.0;
-const SLOW_MS_MIN: f64 = 1_000.0;
-/// For a tool without a usual duration.
-const SLOW_MS_DEFAULT: f64 = 5_000.0;
-const USUAL_CALLS_MIN: u64 = 20;
+pub use self::failing::{Failing, many_failed};
+pub use self::refused::Refused;
+pub use self::slow::{Slow, UsualDurations};
 
-/// The durations of answered calls, by server and tool.
-type ToolDurations = BTreeMap<(String, String), Durations>;
+pub const RECENT_MINUTES: i64 = 5;
+const MINUTE_US: i64 = 60 * SECOND_US;
+const RECENT_US: i64 = RECENT_MINUTES * MINUTE_US;
+const DAY_US: i64 = 24 * HOUR_S * SECOND_US;
+const KEPT_US: i64 = KEPT_S * SECOND_US;
 
-fn add_answered(
-    tools: &mut ToolDurations,
-    Row {
-        series, durations, ..
-    }: Row,
-) {
-    if series.outcome == CallRecordOutcome::Answered && !["", OTHER].contains(&series.tool.as_str()) {
-        tools
-            .entry((series.server, series.tool))
-            .or_default()
-            .add(&durations);
+/// Fewer failures or refusals are never a warning.
+const BAD_CALLS_MIN: u64 = 5;
+/// A warning that has come back at once so often no longer ends with one good call.
+const RELAPSES_MAX: u8 = 2;
+/// Stored evidence may be so much out of date: less than [`RECENT_US`], after which the steps no longer tell it.
+const REWRITTEN_AFTER_US: i64 = 4 * MINUTE_US;
+/// For the open troubles of each kind, and again for the others.
+const STORED_MAX: usize = 1_000;
+
+/// A server that is in service.
+#[derive(Debug, Clone, Default)]
+pub struct Offer {
+    /// The time of its registration. Earlier calls went to another server of this name.
+    pub since_us: i64,
+    /// Empty if they are unknown.
+    pub tools: BTreeSet<String>,
+    /// Whether its calls are meant to outlast their callers' patience.
+    pub has_long_calls: bool,
+}
+
+impl Offer {
+    fn has_tool(&self, tool: &str) -> bool {
+        !["", OTHER].contains(&tool) && (self.tools.is_empty() || self.tools.contains(tool))
     }
 }
 
-/// How long tools took in the days before the last full hour.
-#[derive(Default)]
-pub struct UsualDurations {
-    pub period: Period,
-    tools: ToolDurations,
+/// By the name of the server.
+pub type Offers = BTreeMap<String, Offer>;
+
+/// What is remembered of a subject.
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
+pub struct Trouble {
+    /// Calls up to this time belong to a warning that has ended.
+    pub ended_us: i64,
+    /// How often in a row good calls have ended the warning, and it was back within minutes.
+    pub relapses: u8,
+    pub state: State,
 }
 
-impl UsualDurations {
-    /// Empty durations for a later period, if these are out of date.
-    pub fn successor(&self, now_s: i64) -> Option<Self> {
-        let hour_s = now_s - now_s % HOUR_S;
-        let period = Period::between(hour_s - KEPT_S, hour_s - HOUR_S, now_s);
-        (period != self.period || self.tools.is_empty()).then(|| Self {
-            period,
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum State {
+    #[default]
+    Calm,
+    /// Failures that are too few for a warning, and that the history is about to forget.
+    Suspect(Vec<Calls>),
+    Failing(Failing),
+    Slow(Slow),
+    Refused(Refused),
+}
+
+pub type Troubles = BTreeMap<Subject, Trouble>;
+
+impl Trouble {
+    pub fn ended(ended_us: i64) -> Self {
+        Self {
+            ended_us,
             ..Self::default()
-        })
+        }
     }
 
-    pub fn add(&mut self, row: Row) {
-        add_answered(&mut self.tools, row);
+    /// The first bad call of the warning, if there is one.
+    fn since_us(&self) -> Option<i64> {
+        match &self.state {
+            State::Calm | State::Suspect(_) => None,
+            State::Failing(failing) => Some(failing.since_us),
+            State::Slow(slow) => Some(slow.since_us),
+            State::Refused(refused) => Some(refused.since_us),
+        }
     }
 
-    pub fn of(&self, server: &str, tool: &str) -> Option<f64> {
-        let durations = self.tools.get(&(server.to_owned(), tool.to_owned()))?;
-        durations
-            .percentile_ms(50)
-            .filter(|_| durations.calls() >= USUAL_CALLS_MIN)
+    fn is_open(&self) -> bool {
+        self.since_us().is_some()
+    }
+
+    /// The calls that outlast the history.
+    fn evidence(&self) -> &[Calls] {
+        match &self.state {
+            State::Calm => &[],
+            State::Suspect(calls) => calls,
+            State::Failing(failing) => &failing.calls,
+            State::Slow(slow) => &slow.calls,
+            State::Refused(refused) => std::slice::from_ref(&refused.last),
+        }
+    }
+
+    pub fn last_us(&self) -> i64 {
+        self.evidence().last().map_or(0, |call| call.at_us)
+    }
+
+    fn flaps(&self) -> bool {
+        self.relapses >= RELAPSES_MAX
+    }
+
+    fn with(&self, state: State) -> Self {
+        Self {
+            ended_us: self.ended_us,
+            relapses: self.relapses,
+            state,
+        }
+    }
+
+    fn opened(&self, state: State, now_us: i64) -> Self {
+        let mut trouble = self.with(state);
+        if now_us - self.ended_us >= RECENT_US {
+            trouble.relapses = 0;
+        }
+        trouble
+    }
+
+    fn ended_by(&self, good_call: Option<&Calls>) -> Self {
+        Self {
+            ended_us: good_call.map_or(self.ended_us, |call| call.at_us),
+            relapses: self.relapses.saturating_add(1),
+            state: State::Calm,
+        }
+    }
+
+    /// What is stored as soon as it changes.
+    fn outline(&self) -> (i64, Option<i64>, bool) {
+        let is_run = matches!(&self.state, State::Failing(failing) if failing.is_run);
+        (self.ended_us, self.since_us(), is_run)
     }
 }
 
-#[derive(Default)]
-pub struct RecentCalls {
-    servers: BTreeMap<String, ServerCalls>,
-    tools: ToolDurations,
+pub struct Judge<'a> {
+    pub now_us: i64,
+    pub stored: &'a Troubles,
+    pub trails: &'a CallsBySubject,
+    /// Those of [`Judge::period`].
+    pub steps: &'a CallsBySubject,
+    pub offers: &'a Offers,
+    pub usual: &'a UsualDurations,
+    /// The duration that a person has set for a server's tool.
+    pub expected_ms: &'a dyn Fn(&str, &str) -> Option<u32>,
 }
 
-#[derive(Default)]
-struct ServerCalls {
-    calls: u64,
-    failed: Vec<(Series, u64)>,
-}
-
-impl RecentCalls {
+impl Judge<'_> {
+    /// The minutes before any recent call.
     pub fn period(now_s: i64) -> Period {
-        Period::between(now_s - RECENT_MINUTES * 60, now_s + 1, now_s)
+        Period::between(now_s - 2 * RECENT_MINUTES * 60, now_s + 1, now_s)
     }
 
-    pub fn is_empty(&self) -> bool {
-        self.servers.is_empty()
-    }
-
-    pub fn add(&mut self, row: Row) {
-        let server = self.servers.entry(row.series.server.clone()).or_default();
-        server.calls += row.durations.calls();
-        match row.series.has_failed() {
-            true => server.failed.push((row.series, row.durations.calls())),
-            false => add_answered(&mut self.tools, row),
+    pub fn troubles(&self) -> Troubles {
+        let (background, mut troubles) = (Background::of(self), Troubles::new());
+        for subject in self.subjects() {
+            let mut before = self.stored.get(&subject).cloned().unwrap_or_default();
+            let offer = self.offers.get(&subject.scope);
+            let offer = offer.filter(|offer| subject.kind == Kind::Server || offer.has_tool(&subject.name));
+            if let (Some(offer), Some(since_us)) = (offer, before.since_us())
+                && since_us <= offer.since_us
+            {
+                before = Trouble::ended(offer.since_us);
+            }
+            let trouble = match (subject.kind, offer) {
+                (Kind::Refused, _) => self.of_client(&subject, &before),
+                (_, None) if before.is_open() => Trouble::ended(self.now_us),
+                (_, None) => Trouble::ended(before.ended_us),
+                (Kind::Tool, Some(offer)) => self.of_tool(&subject, &before, offer, &background),
+                (Kind::Server, Some(offer)) => {
+                    self.of_server(&subject, before, offer, &background, &troubles)
+                }
+                (Kind::Slow, Some(offer)) => self.of_durations(&subject, &before, offer),
+            };
+            // An end is remembered for as long as the history has the calls before it.
+            if trouble.state != State::Calm || self.now_us - trouble.ended_us < KEPT_US {
+                troubles.insert(subject, trouble);
+            }
         }
+        troubles
     }
 
-    pub fn warnings(
-        &self,
-        shows_messages: bool,
-        usual_ms: impl Fn(&str, &str) -> Option<f64>,
-    ) -> Vec<Attention> {
-        let failing = self
-            .servers
-            .iter()
-            .filter_map(|(server, calls)| calls.warning(server, shows_messages));
-        let slow = self.tools.iter().filter_map(|((server, tool), durations)| {
-            let is_notable = |ms: &f64| *ms >= SLOW_MS_MIN && durations.calls() >= SLOW_CALLS_MIN;
-            let median_ms = durations.percentile_ms(50).filter(is_notable)?;
-            let usual_ms = usual_ms(server, tool);
-            let usually = usual_ms
-                .map(|ms| format!(", usually {:.2} s", ms / 1e3))
-                .unwrap_or_default();
-            let text = format!("{server}/{tool} takes {:.1} s (median){usually}", median_ms / 1e3);
-            (median_ms >= usual_ms.map_or(SLOW_MS_DEFAULT, |ms| ms * SLOW_FACTOR)).then(|| Attention {
-                tool: Some(tool.clone()),
-                duration_ms: Some(median_ms as u32),
-                ..attention(Warning::CALLS_SLOW, Severity::Warning, server, text)
-            })
-        });
-        failing.chain(slow).collect()
+    /// Only those that have a trouble, or a call that could begin one.
+    fn subjects(&self) -> BTreeSet<Subject> {
+        let mut subjects: BTreeSet<Subject> = self.stored.keys().cloned().collect();
+        for (owner, trail) in &self.trails.0 {
+            if owner.kind == Kind::Refused {
+                for code in trail.iter().filter_map(|call| call.series.code()) {
+                    subjects.insert(Subject::new(Kind::Refused, &code.to_string(), &owner.name));
+                }
+                continue;
+            }
+            if trail.iter().any(Calls::is_bad) {
+                subjects.extend([owner.clone(), Subject::new(Kind::Server, &owner.scope, "")]);
+            }
+            if trail.iter().any(|call| call.duration_ms >= slow::SLOW_MS_MIN) {
+                subjects.insert(Subject::new(Kind::Slow, &owner.scope, &owner.name));
+            }
+        }
+        subjects
     }
 }
 
-impl ServerCalls {
-    fn warning(&self, server: &str, shows_messages: bool) -> Option<Attention> {
-        let failed: u64 = self.failed.iter().map(|(_, calls)| calls).sum();
-        let (calls, percent) = (self.calls, (failed * 100).checked_div(self.calls)?);
-        if failed < FAILED_CALLS_MIN || percent < FAILED_PERCENT_MIN {
-            return None;
+/// What the leader writes: each beginning and end at once, and new evidence now and then. `None` removes a trouble.
+pub fn changes<'a>(
+    stored: &'a Troubles,
+    troubles: &'a Troubles,
+    now_us: i64,
+) -> Vec<(&'a Subject, Option<&'a Trouble>)> {
+    let (mut changes, mut counts) = (Vec::new(), BTreeMap::<(Kind, bool), usize>::new());
+    for (subject, before) in stored {
+        *counts.entry((subject.kind, before.is_open())).or_default() += 1;
+        if !troubles.contains_key(subject) {
+            changes.push((subject, None));
         }
-        let client = self
-            .most_frequent(|series| &series.client)
-            .filter(|(_, calls)| calls * 2 > failed);
-        let from = client.map(|(client, calls)| {
-            format!(", {} from {client}", if calls == failed { "all" } else { "most" })
-        });
-        let error = self.most_frequent(|series| shown_error(series.outcome, &series.error, shows_messages));
-        let error = error.map(|(error, calls)| match calls == failed {
-            true => format!(": “{error}”"),
-            false => format!(", {calls} with “{error}”"),
-        });
-        let [from, error] = [from, error].map(Option::unwrap_or_default);
-        let text = format!(
-            "{server}: {percent} % of calls failed in the last {RECENT_MINUTES} minutes ({failed} of {calls}){from}{error}"
-        );
-        Some(Attention {
-            client: client.map(|(client, _)| client.to_owned()),
-            ..attention(Warning::CALLS_FAILING, Severity::Error, server, text)
-        })
     }
-
-    fn most_frequent(&self, name_of: impl Fn(&Series) -> &str) -> Option<(&str, u64)> {
-        let mut counts = BTreeMap::new();
-        for (series, calls) in &self.failed {
-            *counts.entry(name_of(series)).or_default() += calls;
+    for (subject, trouble) in troubles {
+        let is_due = match stored.get(subject) {
+            Some(before) if before.outline() != trouble.outline() => true,
+            Some(before) => {
+                before.evidence() != trouble.evidence() && now_us - before.last_us() >= REWRITTEN_AFTER_US
+            }
+            None => {
+                let count = counts.entry((subject.kind, trouble.is_open())).or_default();
+                *count += 1;
+                *count <= STORED_MAX
+            }
+        };
+        if is_due {
+            changes.push((subject, Some(trouble)));
         }
-        counts
-            .into_iter()
-            .filter(|(name, _)| *name != OTHER)
-            .max_by_key(|(_, calls)| *calls)
     }
-}
-
-fn attention(code: &str, severity: Severity, server: &str, text: String) -> Attention {
-    Attention::from(Warning {
-        code: code.to_owned(),
-        severity,
-        text,
-        subject: server.to_owned(),
-    })
+    changes
 }

@@ -9,7 +9,7 @@ use tokio::time::Instant;
 use troupe_protocol::error::{Code, Coded};
 use troupe_protocol::id::{ActorId, ActorPath};
 use troupe_protocol::observe::{
-    ActorCommand, ActorDetail, ActorReport, ActorTree, ExitReason, Snapshot, WaitingMessage,
+    ActorCommand, ActorDetail, ActorReport, ExitReason, Snapshot, WaitingMessage,
 };
 
 use super::mailbox::{Control, Gate};
@@ -197,10 +197,6 @@ impl Directory {
         totals
     }
 
-    pub fn tree(&self) -> Vec<ActorTree> {
-        ActorTree::from_reports(self.reports())
-    }
-
     /// Whether every actor below this path has rebuilt its state.
     pub fn all_started(&self) -> bool {
         let entries = self.entries.read();
@@ -238,6 +234,7 @@ impl Directory {
             parent: record.path.parent(),
             children,
             waiting_messages: port.waiting(WAITING_SHOWN_MAX),
+            when_suspended: None,
         })
     }
 

@@ -277,6 +277,9 @@ impl Record {
             last_exit: life.exits.front().map(|exit| exit.reason.clone()),
             started_at: self.started_at,
             tasks: self.tasks.load(Ordering::Relaxed),
+            work: None,
+            server: None,
+            server_trouble: None,
         }
     }
 }

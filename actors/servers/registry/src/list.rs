@@ -1,7 +1,7 @@
 //! The console's list of servers as a function of the view and of how the servers fare.
 
 use std::cmp::Ordering;
-use std::collections::HashMap;
+use std::collections::{BTreeSet, HashMap};
 use std::sync::Arc;
 
 use base64::Engine;
@@ -26,6 +26,7 @@ struct Hit<'a> {
     listed: &'a Listed,
     report: Option<&'a HealthReport>,
     fit: MatchRank,
+    is_failing: bool,
 }
 
 impl RegistryView {
@@ -55,9 +56,32 @@ impl RegistryView {
         is_shown: impl Fn(&ServerName) -> bool,
         shows_all_tools: impl Fn(&ServerName) -> bool,
     ) -> Result<ServerPage, RegistryError> {
+        self.list_judged(
+            query,
+            health,
+            &BTreeSet::new(),
+            audience,
+            is_shown,
+            shows_all_tools,
+        )
+    }
+
+    /// The same with the servers whose calls fail. In the order by status, they follow those that are offline.
+    ///
+    /// # Errors
+    /// As [`Self::list`].
+    pub fn list_judged(
+        &self,
+        query: &ServerQuery,
+        health: &Health,
+        failing: &BTreeSet<String>,
+        audience: Audience,
+        is_shown: impl Fn(&ServerName) -> bool,
+        shows_all_tools: impl Fn(&ServerName) -> bool,
+    ) -> Result<ServerPage, RegistryError> {
         let limit = checked_limit(query.limit)?;
         let search = checked_search(query.search.as_deref())?;
-        let mut hits = self.hits(&search, query.status, health, shows_all_tools);
+        let mut hits = self.hits(&search, query.status, health, failing, shows_all_tools);
         hits.retain(|hit| is_shown(&hit.listed.entry.name));
         match query.sort {
             Some(sort) => hits.sort_by(|a, b| in_order(sort, a, b)),
@@ -169,6 +193,7 @@ impl RegistryView {
         search: &Search,
         status: Option<HealthStatus>,
         health: &'a Health,
+        failing: &BTreeSet<String>,
         shows_all_tools: impl Fn(&ServerName) -> bool,
     ) -> Vec<Hit<'a>> {
         let hit = |listed: &'a Arc<Listed>| {
@@ -179,7 +204,13 @@ impl RegistryView {
             let searches_tools = !search.is_empty() && shows_all_tools(&listed.entry.name);
             let tools = searches_tools.then(|| report.map_or("", |report| &*report.tool_names));
             let fit = search.fit(&listed.text, tools)?;
-            Some(Hit { listed, report, fit })
+            let is_failing = failing.contains(listed.entry.name.as_str());
+            Some(Hit {
+                listed,
+                report,
+                fit,
+                is_failing,
+            })
         };
         self.servers.values().filter_map(hit).collect()
     }
@@ -224,6 +255,7 @@ fn summary(listed: &Listed, report: Option<&HealthReport>, audience: Audience) -
             .or(listed.advertised_tools_count),
         enabled: entry.operation.enabled,
         status: status_of(entry, report),
+        is_failing: false,
         latency_ms: report.and_then(|report| report.latency_ms),
         uptime_24h: report.and_then(|report| report.uptime_24h),
         last_active: report.and_then(|report| report.last_active),
@@ -266,11 +298,16 @@ fn checked_search(text: Option<&str>) -> Result<Search, RegistryError> {
     Ok(Search::new(text))
 }
 
+fn worst_first(hit: &Hit<'_>) -> (bool, bool, HealthStatus) {
+    let status = status_of(&hit.listed.entry, hit.report);
+    (status != HealthStatus::Offline, !hit.is_failing, status)
+}
+
 fn in_order(sort: ServerSort, a: &Hit<'_>, b: &Hit<'_>) -> Ordering {
     let by_key = match sort.key {
         SortKey::Name => a.listed.entry.name.cmp(&b.listed.entry.name),
         SortKey::Title => a.listed.text.title().cmp(b.listed.text.title()),
-        SortKey::Status => status_of(&a.listed.entry, a.report).cmp(&status_of(&b.listed.entry, b.report)),
+        SortKey::Status => worst_first(a).cmp(&worst_first(b)),
         SortKey::Updated => a.listed.entry.updated_at.cmp(&b.listed.entry.updated_at),
         SortKey::Latency => return nothing_last(sort, a, b, |report| report.latency_ms),
         SortKey::Uptime => return nothing_last(sort, a, b, |report| report.uptime_24h),

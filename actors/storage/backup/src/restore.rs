@@ -45,6 +45,8 @@ const NEVER_RESTORED: &[&str] = &[
     // They tell of this cluster's nodes, and of the restore itself.
     "events",
     "event_states",
+    // They follow this cluster's history of calls, which no backup has.
+    "call_troubles",
     // They name this cluster's nodes. The homes of servers are restored on their own.
     troupe_placement::FILES_TREE,
     // The entry of the restore links the backup's audit entries to those of this cluster.

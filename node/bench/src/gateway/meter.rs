@@ -71,6 +71,7 @@ fn sample_calls() -> Result<Vec<FinishedCall>, BenchError> {
                 name: Some(format!("read_document_{tool}").into()),
                 params: None,
                 rule: None,
+                decided_by: None,
                 approved_by: None,
                 guards: Vec::new(),
                 error: None,

@@ -2,18 +2,14 @@
 
 use serde_json::json;
 use troupe_protocol::{
-    access::{AccessChange, AccessDefault, AccessImpact, AccessRule, AffectedCalls, RuleEffect},
+    access::{AccessChange, AccessDefault, AccessImpact, AccessRule, RuleEffect, listed},
     api::{PAGE_ITEMS_MAX, Page},
-    text::escaped,
 };
 
 use crate::client::Client;
 use crate::cluster::node::{ask_yes, has_terminal};
 use crate::error::CliError;
 use crate::output::Output;
-
-/// Maximum number of names in one line. `--dry-run --json` prints all.
-const NAMES_SHOWN_MAX: usize = 20;
 
 /// The node's answer to a change that is not made yet.
 pub struct Preview {
@@ -63,7 +59,7 @@ impl Preview {
         let Some(impact) = opening.filter(|_| !is_confirmed && has_terminal()) else {
             return Ok(());
         };
-        ask_yes(&format!("{}\n{question}", in_words(impact)))
+        ask_yes(&format!("{}\n{question}", impact.in_words()))
     }
 
     /// Prints who gains and who loses: as the answer of a dry run, else as a note.
@@ -71,63 +67,12 @@ impl Preview {
         match self.impact {
             Some(impact) if self.is_dry_run => {
                 output.note("dry run, nothing is changed:");
-                return output.show(json!(impact), |impact: AccessImpact| in_words(&impact));
+                return output.show(json!(impact), |impact: AccessImpact| impact.in_words());
             }
-            Some(impact) if !self.is_about_approval => output.note(&in_words(&impact)),
+            Some(impact) if !self.is_about_approval => output.note(&impact.in_words()),
             _ => {}
         }
         Ok(())
-    }
-}
-
-pub fn in_words(impact: &AccessImpact) -> String {
-    let mut lines = Vec::new();
-    if !impact.closed.is_empty() {
-        lines.push(format!(
-            "closes {}: only calls that an allow rule covers are permitted",
-            listed(&impact.closed)
-        ));
-    }
-    if !impact.opened.is_empty() {
-        lines.push(format!(
-            "opens {} to every user: no allow rule is left",
-            listed(&impact.opened)
-        ));
-    }
-    for (verb, all) in [("gain", &impact.gains), ("lose", &impact.losses)] {
-        lines.extend(all.iter().map(
-            |AffectedCalls {
-                 callers,
-                 servers,
-                 calls,
-             }| {
-                let ending = if callers.len() == 1 { "s" } else { "" };
-                format!(
-                    "{} {verb}{ending} at {}: {}",
-                    listed(callers),
-                    listed(servers),
-                    escaped(calls)
-                )
-            },
-        ));
-    }
-    if impact.gains.is_empty() && impact.losses.is_empty() {
-        lines.push("no current user or key gains or loses access".to_owned());
-    }
-    lines.join("\n")
-}
-
-/// The first names, and the number of the others.
-pub fn listed<T: ToString>(names: &[T]) -> String {
-    let shown: Vec<String> = names
-        .iter()
-        .take(NAMES_SHOWN_MAX)
-        .map(ToString::to_string)
-        .collect();
-    let shown = escaped(&shown.join(", "));
-    match names.len().saturating_sub(NAMES_SHOWN_MAX) {
-        0 => shown,
-        more => format!("{shown} and {more} more"),
     }
 }
 

@@ -274,7 +274,7 @@ fn addresses_in_words(url: &str, virtual_servers: &[String]) -> String {
     format!("connect MCP clients to {}", addresses.join(" or "))
 }
 
-fn list_in_words(keys: Vec<KeyInfo>) -> String {
+pub(super) fn list_in_words(keys: Vec<KeyInfo>) -> String {
     let headings = [
         "id",
         "name",

@@ -298,7 +298,7 @@ fn list_in_words(limits: Vec<ListedLimit>) -> String {
     table.or("no limits")
 }
 
-fn usage_in_words(limits: Vec<CallerLimit>) -> String {
+pub(super) fn usage_in_words(limits: Vec<CallerLimit>) -> String {
     let mut table = Table::new(&["name", "limit", "used", "left", "renews", "applies to"]);
     let now = jiff::Timestamp::now().as_millisecond();
     for limit in limits {

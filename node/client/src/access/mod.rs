@@ -30,10 +30,12 @@ pub mod key;
 pub mod limit;
 mod matrix;
 pub mod user;
+mod user_show;
 
 use crate::Readers;
 use impact::Preview;
-pub use impact::{in_words as impact_in_words, listed, note_closed};
+pub use impact::note_closed;
+pub use troupe_protocol::access::listed;
 
 #[derive(Debug, Subcommand)]
 pub enum AccessCommand {
@@ -373,7 +375,7 @@ fn default_in_words(default: AccessDefault) -> String {
         (true, true) => closed.to_owned(),
         (true, false) => format!(
             "{closed}\nthese earlier servers are open while they have no allow rule: {}",
-            impact::listed(&default.open_servers)
+            listed(&default.open_servers)
         ),
     }
 }

@@ -41,6 +41,13 @@ pub enum UserCommand {
     },
     /// List the users.
     List,
+    /// Show the warnings, limits, keys, rights and calls of a user or client.
+    ///
+    /// Operators see only the warnings and calls. The exit code is 1 if the name has no user, key, warning or recent call.
+    Show {
+        /// Name of a user, key or account. A key stands for its user. If a user has the same name, write key:NAME.
+        name: String,
+    },
     /// Create a one-time link that signs the user in to the web UI. Earlier links of the user stop working.
     ///
     /// The link is valid for seven days. It works on other machines only if `edge.public_url` is set.
@@ -195,6 +202,7 @@ pub async fn run(client: &Client, command: UserCommand, output: Output) -> Resul
             let users = client.get(&["users"], &[limit()]).await?;
             output.show(users, |page: Page<User>| users_in_words(page.items))?;
         }
+        UserCommand::Show { name } => return super::user_show::run(client, &name, output).await,
         UserCommand::Invite { name } => {
             let invitation = client.post(&["users", &name, "invitation"], &json!({})).await?;
             let url = invitation["url"].as_str().unwrap_or_default().to_owned();

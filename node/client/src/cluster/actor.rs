@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 use troupe_protocol::{
     api::{ActorCommandResponse, Page},
     id::ActorPath,
-    observe::{ActorDetail, ActorReport, ActorTree, DeadLetters, Latency, Snapshot},
+    observe::{ActorDetail, ActorReport, ActorStatus, ActorTree, DeadLetters, Latency, Snapshot},
     text::escaped,
     trace::{Outcome, SpanTree, Trace, TraceSummary},
 };
@@ -142,13 +142,19 @@ async fn control(client: &Client, which: &Which, verb: &str, output: Output) -> 
     let done: Value = client
         .post_with(&path, &query, &json!({ "confirm": confirm }))
         .await?;
-    output.show(done, |done: ActorCommandResponse| match done.children {
-        0 => format!("sent {verb} to {}", done.path),
-        children => format!(
-            "sent {verb} to {}, which has {}",
-            done.path,
-            counted(children.into(), "child actor")
-        ),
+    output.show(done, |done: ActorCommandResponse| {
+        let mut text = format!("sent {verb} to {}", done.path);
+        if done.children > 0 {
+            let _ = write!(
+                text,
+                ", which has {}",
+                counted(done.children.into(), "child actor")
+            );
+        }
+        if let Some(effect) = detail["when_suspended"].as_str().filter(|_| verb == "suspend") {
+            let _ = write!(text, "\n{effect}");
+        }
+        text
     })
 }
 
@@ -179,7 +185,7 @@ fn write_branch(text: &mut String, branch: &ActorTree, before: &str, corner: &st
         text,
         "{before}{corner}{} ({}{waiting}{restarts})",
         name_of(&report.path),
-        report.status
+        report.shown_status()
     );
     let before = format!("{before}{below}");
     for (at, child) in branch.children.iter().enumerate() {
@@ -216,7 +222,7 @@ fn list_in_words(reports: &[ActorReport], names: &NodeNames) -> String {
                 Some(name) => format!("{name}: {}", report.path),
                 None => report.path.to_string(),
             },
-            report.status.to_string(),
+            report.shown_status(),
             report.mailbox_depth.to_string(),
             report.handled.to_string(),
             micros(report.handling.p50_us),
@@ -252,11 +258,17 @@ fn detail_in_words(detail: &ActorDetail) -> String {
     };
     let mut text = format!(
         "{} (actor {}, {}): {}\n",
-        report.path, report.id, report.kind, report.status
+        report.path,
+        report.id,
+        report.kind,
+        report.shown_status()
     );
     let mut line = |label: &str, value: String| {
         let _ = writeln!(text, "  {label:<9} {}", escaped(&value));
     };
+    if let (ActorStatus::Suspended, Some(effect)) = (report.status, &detail.when_suspended) {
+        line("suspended", effect.clone());
+    }
     line(
         "mailbox",
         format!(

@@ -6,7 +6,7 @@ use clap::{Args, Subcommand};
 use serde::{Deserialize, Serialize, de::DeserializeOwned};
 use serde_json::json;
 use troupe_protocol::{
-    call_record::{CallRecord, CallRecordOutcome, CallRecordPage},
+    call_record::{CallExplanation, CallRecord, CallRecordOutcome, CallRecordPage, plain_name},
     error::Code,
     id::NodeId,
     time::Timestamp,
@@ -15,7 +15,7 @@ use troupe_protocol::{
 use super::node::NodeNames;
 use crate::client::Client;
 use crate::error::CliError;
-use crate::output::{Output, Table, duration, or_dash};
+use crate::output::{Output, Table, duration, in_one_line, or_dash};
 use crate::unknown_names::{self, SearchedNames};
 use crate::{running_calls, tool_name};
 
@@ -41,11 +41,13 @@ pub enum CallCommand {
         #[arg(long, conflicts_with_all = ["caller", "server", "tool", "outcome", "since", "until", "limit"])]
         running: bool,
     },
-    /// Print the result of one of your long calls, or its state and progress if it has not ended.
+    /// Explain a recorded call, or print the result of one of your long calls.
     ///
-    /// The result stays undelivered: an equal call receives it, and does not run again.
+    /// For a recorded call, the command says what decided it, such as a rule, limit or guard. For a long call that has
+    /// not ended, it prints the state and progress. A result stays undelivered: an equal call receives it, and does not
+    /// run again.
     Show {
-        /// ID of the call, from `troupe call list --running`.
+        /// ID of the call, from `troupe call list` or `troupe call list --running`.
         id: String,
     },
     /// Cancel a running call. Operators can cancel all calls, other users their own long calls.
@@ -91,7 +93,7 @@ impl Wanted {
     /// The names that the search looks for.
     fn names(&self) -> SearchedNames {
         SearchedNames {
-            caller: self.caller.clone(),
+            caller: self.caller.as_deref().map(plain_name).map(str::to_owned),
             server: self.server.clone(),
             tool: self.tool.clone(),
         }
@@ -133,7 +135,7 @@ pub async fn run(client: &Client, mut command: CallCommand, output: Output) -> R
         *tool = tool_name::pattern(client, tool, wanted.server.as_slice()).await?;
     }
     match command {
-        CallCommand::Show { id } => return running_calls::show(client, &id, output).await,
+        CallCommand::Show { id } => return show(client, &id, output).await,
         CallCommand::Cancel { id } => return running_calls::cancel(client, &id, output).await,
         CallCommand::List { running: true, .. } => {
             let page = running_calls::list(client).await?;
@@ -174,6 +176,52 @@ pub async fn run(client: &Client, mut command: CallCommand, output: Output) -> R
         }
     }
     Ok(ExitCode::SUCCESS)
+}
+
+/// Long calls and call records have IDs of the same form.
+async fn show(client: &Client, id: &str, output: Output) -> Result<ExitCode, CliError> {
+    let no_long_call = match running_calls::show(client, id, output).await {
+        // Call records can be read without a majority.
+        Err(error) if error.has_code(Code::LongCallNotFound) || error.has_code(Code::NoQuorum) => error,
+        shown => return shown,
+    };
+    let no_record = [Code::NotFound, Code::Forbidden, Code::InvalidSetting];
+    match client.get(&["call-records", id], &[]).await {
+        Ok(answer) => output.show(answer, explanation_in_words)?,
+        Err(error) if no_record.into_iter().any(|code| error.has_code(code)) => {
+            output.note("no call record that you can read has this ID");
+            return Err(no_long_call);
+        }
+        Err(error) => return Err(error),
+    }
+    Ok(ExitCode::SUCCESS)
+}
+
+fn explanation_in_words(explanation: CallExplanation) -> String {
+    let record = explanation.record;
+    let rule = explanation.decider.and_then(|decider| decider.rule);
+    let guards = (!record.guards.is_empty()).then(|| record.guards.join("; "));
+    let arguments = record.arguments.as_ref().map(ToString::to_string);
+    let facts = [
+        ("call", Some(called(&record))),
+        ("outcome", Some(outcome_in_words(&record))),
+        ("time", Some(record.at.to_string())),
+        ("duration", took(&record)),
+        ("client", Some(record.principal)),
+        ("user", record.user),
+        ("interface", record.via),
+        ("node", Some(explanation.node_name)),
+        ("rule", rule.or(record.rule)),
+        ("approver", record.approved_by),
+        ("guards", guards),
+        ("arguments", arguments.or(record.arguments_hash)),
+        ("trace", record.correlation_id.map(|id| id.to_string())),
+    ];
+    let mut lines = vec![in_one_line(&explanation.sentence), String::new()];
+    for (name, value) in facts {
+        lines.extend(value.map(|value| format!("{name:<11}{}", in_one_line(&value))));
+    }
+    lines.join("\n")
 }
 
 /// Warns that records may be missing, because nodes did not respond. JSON has the IDs of these nodes.
@@ -250,20 +298,45 @@ fn parameters(wanted: Wanted, limit: u32) -> Vec<(&'static str, String)> {
         .collect()
 }
 
-fn in_words(page: CallRecordPage) -> String {
-    let mut table = Table::new(&["time", "caller", "call", "outcome", "duration"]);
+pub(crate) fn in_words(page: CallRecordPage) -> String {
+    let mut table = Table::new(&[
+        "time",
+        "caller",
+        "call",
+        "outcome",
+        "duration",
+        "id",
+        "decided by",
+    ]);
     for record in page.items {
-        let caller = record.user.clone().unwrap_or_else(|| record.principal.clone());
-        let is_unknown = record.code == Some(Code::CallOutcomeUnknown.to_string());
-        let outcome = match record.code.as_ref().or(record.error.as_ref()) {
-            Some(code) if is_unknown => format!("{} ({code}): outcome unknown", record.outcome),
-            Some(cause) => format!("{} ({cause})", record.outcome),
-            None => record.outcome.to_string(),
-        };
-        let took = or_dash((!is_unknown).then(|| duration(record.duration_us / 1_000)));
-        table.row([record.at.to_string(), caller, called(&record), outcome, took]);
+        let decider = record.decided_by.as_ref();
+        table.row([
+            record.at.to_string(),
+            record.user.clone().unwrap_or_else(|| record.principal.clone()),
+            called(&record),
+            outcome_in_words(&record),
+            or_dash(took(&record)),
+            record.id.to_string(),
+            or_dash(decider.map(|decider| in_one_line(&format!("{} {}", decider.kind, decider.name)))),
+        ]);
     }
     table.or("no calls")
+}
+
+fn is_unknown(record: &CallRecord) -> bool {
+    record.code == Some(Code::CallOutcomeUnknown.to_string())
+}
+
+fn outcome_in_words(record: &CallRecord) -> String {
+    match record.code.as_ref().or(record.error.as_ref()) {
+        Some(code) if is_unknown(record) => format!("{} ({code}): outcome unknown", record.outcome),
+        Some(cause) => format!("{} ({cause})", record.outcome),
+        None => record.outcome.to_string(),
+    }
+}
+
+fn took(record: &CallRecord) -> Option<String> {
+    (!is_unknown(record)).then(|| duration(record.duration_us / 1_000))
 }
 
 /// What was called: `shop__order`, or with its method if it is no tool.

@@ -8,3 +8,4 @@ pub mod node;
 mod node_leave;
 pub mod record;
 pub mod status;
+pub mod warning;

@@ -4,10 +4,12 @@ use std::{collections::BTreeSet, fmt::Write, process::ExitCode};
 
 use serde_json::json;
 use troupe_protocol::{
-    api::{CertificateStatus, NodeStatus, Severity},
+    api::{CertificateStatus, NodeStatus, Severity, Warning},
     cluster::ClusterStatus,
-    console::Attention,
+    console::{Attention, ServerPlace},
+    health::HealthStatus,
     routing::{IndexProgress, ModelState, ModelStatus, PlannerKind},
+    server::StatusCounts,
 };
 
 use super::node;
@@ -19,9 +21,9 @@ use crate::output::{Output, counted, duration};
 pub async fn run(client: &Client, output: Output) -> Result<ExitCode, CliError> {
     let mut status = client.get(&["status"], &[]).await?;
     let cluster = client.get(&["cluster"], &[]).await?;
-    let warnings = match client.get(&["overview"], &[]).await {
-        Ok(mut overview) => overview["warnings"].take(),
-        Err(_) => status["warnings"].clone(), // a node of an earlier release
+    let (warnings, servers) = match client.get(&["overview"], &[]).await {
+        Ok(mut overview) => (overview["warnings"].take(), overview["servers"].take()),
+        Err(_) => (status["warnings"].clone(), json!([])), // a node of an earlier release
     };
     if output.json {
         status["cluster_warnings"] = warnings;
@@ -30,15 +32,23 @@ pub async fn run(client: &Client, output: Output) -> Result<ExitCode, CliError> 
         return Ok(ExitCode::SUCCESS);
     }
     output.show(
-        json!([status, cluster, warnings]),
-        |(node, cluster, warnings): (NodeStatus, ClusterStatus, Vec<Attention>)| {
-            in_words(node, &cluster, &warnings)
-        },
+        json!([status, cluster, warnings, servers]),
+        |(node, cluster, warnings, servers): (
+            NodeStatus,
+            ClusterStatus,
+            Vec<Attention>,
+            Vec<ServerPlace>,
+        )| { in_words(node, &cluster, &warnings, &servers) },
     )?;
     Ok(ExitCode::SUCCESS)
 }
 
-fn in_words(status: NodeStatus, cluster: &ClusterStatus, warnings: &[Attention]) -> String {
+fn in_words(
+    status: NodeStatus,
+    cluster: &ClusterStatus,
+    warnings: &[Attention],
+    places: &[ServerPlace],
+) -> String {
     let is_model_missing = status.model.state == ModelState::Missing;
     let is_shown = |found: &&Attention| !(is_model_missing && found.warning.code == "model_absent");
     let (notes, urgent): (Vec<&Attention>, Vec<&Attention>) = warnings
@@ -46,7 +56,6 @@ fn in_words(status: NodeStatus, cluster: &ClusterStatus, warnings: &[Attention])
         .filter(is_shown)
         .partition(|found| found.warning.severity == Severity::Info);
     let mut text = attention_in_words(&status, cluster, &urgent);
-    let servers = status.servers;
     let actors = status.actors;
     let _ = writeln!(
         text,
@@ -59,8 +68,8 @@ fn in_words(status: NodeStatus, cluster: &ClusterStatus, warnings: &[Attention])
     );
     let _ = writeln!(
         text,
-        "servers  {}: {} online, {} degraded, {} offline, {} testing, {} disabled",
-        servers.total, servers.online, servers.degraded, servers.offline, servers.testing, servers.disabled
+        "servers  {}",
+        servers_in_words(status.servers, warnings, places)
     );
     let _ = writeln!(text, "calls    {} running", status.calls_in_flight);
     let _ = writeln!(
@@ -117,6 +126,34 @@ fn in_words(status: NodeStatus, cluster: &ClusterStatus, warnings: &[Attention])
     text
 }
 
+/// A failing server counts only as failing. An offline server has no such warning.
+fn servers_in_words(mut servers: StatusCounts, warnings: &[Attention], places: &[ServerPlace]) -> String {
+    let failing = warnings
+        .iter()
+        .filter(|found| found.warning.code == Warning::CALLS_FAILING);
+    let failing: BTreeSet<&str> = failing.map(|found| found.warning.subject.as_str()).collect();
+    for name in &failing {
+        let count = match places
+            .iter()
+            .find(|place| place.name == *name)
+            .map(|place| place.status)
+        {
+            Some(HealthStatus::Degraded) => &mut servers.degraded,
+            Some(HealthStatus::Testing) => &mut servers.testing,
+            _ => &mut servers.online,
+        };
+        *count = count.saturating_sub(1);
+    }
+    let failing = match failing.len() {
+        0 => String::new(),
+        count => format!(" {count} failing,"),
+    };
+    format!(
+        "{}: {} online,{failing} {} degraded, {} offline, {} testing, {} disabled",
+        servers.total, servers.online, servers.degraded, servers.offline, servers.testing, servers.disabled
+    )
+}
+
 /// What needs attention, or one line that nothing does. Mere information comes at the end of the status.
 fn attention_in_words(status: &NodeStatus, cluster: &ClusterStatus, warnings: &[&Attention]) -> String {
     let mut text = String::new();
@@ -148,7 +185,9 @@ fn warning_in_words(found: &Attention, cluster: &ClusterStatus) -> String {
     let place = member
         .map(|known| format!("{}: ", known.member.name))
         .unwrap_or_default();
-    let subject = if warning.text.starts_with(&warning.subject) {
+    let subject = if let Some(id) = &found.id {
+        format!("; to end the warning, run `troupe warning dismiss {id}`")
+    } else if warning.text.starts_with(&warning.subject) {
         String::new()
     } else {
         format!(" ({})", warning.subject)

@@ -245,7 +245,7 @@ pub struct ListArgs {
     /// List only servers with all of these words in name, title, description, labels or tool names. Put several words
     /// in quotes.
     search: Option<String>,
-    /// List only servers with this status: online, degraded, offline, testing or disabled.
+    /// List only servers with this status: online, failing, degraded, offline, testing or disabled.
     #[arg(long)]
     status: Option<String>,
     /// Sort by name, title, status, latency, uptime, last_active or updated. A leading - reverses the order, such as
@@ -553,9 +553,23 @@ fn test_in_words(name: &str, report: &TestReport) -> String {
 async fn list(client: &Client, args: ListArgs, output: Output) -> Result<ExitCode, CliError> {
     let mut query = vec![("limit", args.limit.to_string())];
     query.extend(args.search.map(|search| ("search", search)));
-    query.extend(args.status.map(|status| ("status", status)));
+    // The node filters by health checks, which a failing server passes.
+    let checked = args.status.clone().filter(|status| status != "failing");
+    query.extend(checked.map(|status| ("status", status)));
     query.extend(args.sort.map(|sort| ("sort", sort)));
-    let page = client.get(&["servers"], &query).await?;
+    let mut page = client.get(&["servers"], &query).await?;
+    if let (Some(status), Some(items)) = (&args.status, page["items"].as_array_mut()) {
+        let listed = items.len();
+        items.retain(|item| {
+            (item["is_failing"] == true && item["status"] != "offline") == (status == "failing")
+        });
+        let left_out = (listed - items.len()) as u64;
+        page["total"] = page["total"]
+            .as_u64()
+            .unwrap_or(0)
+            .saturating_sub(left_out)
+            .into();
+    }
     output.show(page, list_in_words)?;
     Ok(ExitCode::SUCCESS)
 }

@@ -10,17 +10,14 @@ use std::{
 use clap::Args;
 use troupe_machine::read_setup_files;
 use troupe_protocol::{
-    access::AccessImpact,
-    difference::FieldChange,
     error::Code,
-    setup::{ApplySetup, ExportedSetup, Setup, SetupAction, SetupReport},
+    setup::{ApplySetup, ExportedSetup, Setup, SetupReport},
     text::escaped,
 };
 
-use crate::access::impact_in_words;
 use crate::client::Client;
 use crate::error::CliError;
-use crate::output::{Output, quoted};
+use crate::output::Output;
 
 /// New OpenAPI documents are fetched one after another.
 const APPLIED_WITHIN: Duration = Duration::from_secs(900);
@@ -149,7 +146,7 @@ pub async fn apply(client: &Client, args: ApplyArgs, output: Output) -> Result<E
     };
     let report: SetupReport =
         serde_json::from_value(answer.clone()).map_err(|error| CliError::unknown_format(&error))?;
-    output.show(answer, |_: serde_json::Value| in_words(&report, args.dry_run))?;
+    output.show(answer, |_: serde_json::Value| report.in_words(args.dry_run))?;
     if !report.failed_expectations.is_empty() || !report.unaccepted.is_empty() {
         return Ok(ExitCode::FAILURE);
     }
@@ -157,66 +154,4 @@ pub async fn apply(client: &Client, args: ApplyArgs, output: Output) -> Result<E
         return Ok(ExitCode::from(DIFFERS));
     }
     Ok(ExitCode::SUCCESS)
-}
-
-fn in_words(report: &SetupReport, is_dry_run: bool) -> String {
-    let (mut text, mut counts) = (String::new(), [0; 3]);
-    let mut line = |line: String| text.extend([escaped(&line), "\n".to_owned()]);
-    for change in &report.changes {
-        let (kind, mark) = match change.action {
-            SetupAction::Add => (0, '+'),
-            SetupAction::Change => (1, '~'),
-            SetupAction::Remove => (2, '-'),
-        };
-        counts[kind] += 1;
-        let (table, name, mut fields) = (&change.table, &change.name, change.fields.iter().peekable());
-        let renamed = fields.next_if(|first| first.field == "name");
-        line(match renamed.and_then(|renamed| renamed.from.as_deref()) {
-            Some(old) => format!("> {table} {} -> {name}", old.trim_matches('"')),
-            None => format!("{mark} {table} {name}").trim_end().to_owned(),
-        });
-        for FieldChange { field, from, to } in fields {
-            line(match (from, to) {
-                (Some(from), Some(to)) => format!("    ~ {field}: {from} -> {to}"),
-                (None, to) => format!("    + {field}: {}", to.as_deref().unwrap_or_default()),
-                (Some(from), None) => format!("    - {field}: {from}"),
-            });
-        }
-    }
-    if report.access != AccessImpact::default() {
-        impact_in_words(report.access_by_group.as_ref().unwrap_or(&report.access))
-            .lines()
-            .for_each(|impact| line(impact.to_owned()));
-    }
-    report.rights.iter().for_each(|right| line(right.clone()));
-    report.risks.iter().for_each(|risk| line(risk.to_string()));
-    report
-        .access
-        .warnings
-        .iter()
-        .chain(&report.notes)
-        .for_each(|note| line(format!("note: {note}")));
-    for secret in &report.missing_secrets {
-        line(format!(
-            "missing secret: run `troupe secret set {}`",
-            quoted(secret.as_str())
-        ));
-    }
-    report
-        .failed_expectations
-        .iter()
-        .for_each(|failed| line(format!("FAILED {failed}")));
-    if let Some(refusal) = report.refusal() {
-        line(format!("FAILED {refusal}"));
-    }
-    if !report.digest.is_empty() {
-        line(format!("digest: {}", report.digest));
-    }
-    let [added, changed, removed] = counts;
-    line(match is_dry_run {
-        _ if report.changes.is_empty() => "no changes".to_owned(),
-        true => format!("dry run: {added} to add, {changed} to change, {removed} to remove"),
-        false => format!("{added} added, {changed} changed, {removed} removed"),
-    });
-    text
 }

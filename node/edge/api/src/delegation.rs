@@ -50,6 +50,11 @@ pub fn check_settings(principal: &Principal, patch: &ServerPatch) -> ApiResult<(
 }
 
 impl ApiState {
+    /// Whether the principal reads users, keys and all rules: an administrator or auditor.
+    pub(crate) fn reads_records(&self, principal: &Principal) -> bool {
+        !principal.is_restricted && self.readable_servers(principal).is_none()
+    }
+
     /// The servers to which the principal's view of the access rules is restricted; `None` if the principal reads all rules.
     pub(crate) fn readable_servers(&self, principal: &Principal) -> Option<Delegation> {
         Some(self.delegation(principal)).filter(|own| !own.audits && !principal.may(Role::Admin))

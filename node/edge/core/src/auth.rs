@@ -1,5 +1,6 @@
 //! Authentication and access checks: a key, token or browser session becomes a principal; the rules are in [`super::rules`].
 
+use std::pin::pin;
 use std::sync::Arc;
 
 use axum::{
@@ -9,8 +10,10 @@ use axum::{
 use http::{HeaderMap, HeaderValue, Method, StatusCode, header};
 use secrecy::{ExposeSecret, SecretString};
 use troupe_identity::access::is_access_token;
+use troupe_policy::early;
 use troupe_protocol::{
     access::{Principal, Role},
+    call_fault::UNKNOWN_CLIENT,
     error::Code,
 };
 
@@ -23,7 +26,7 @@ use crate::problem::{ApiError, ApiResult};
 use crate::resource::Presented;
 use crate::rules::{Access, MEMBERS_PATH, Restricted, restricted_at};
 use crate::state::EdgeState;
-use crate::{cors, resource, withdrawals};
+use crate::{cors, endings, resource, withdrawals};
 
 /// The cookie that holds a browser's session.
 pub const SESSION_COOKIE: &str = "troupe_session";
@@ -69,11 +72,29 @@ pub async fn authorize<A: Future<Output = Response>>(
         .and_then(|vouched| vouched.as_ref().ok())
         .cloned();
     let refusal = match admit(state, access, &request, vouched) {
-        Ok(caller) => return handler(caller, request).await,
+        Ok(caller) => {
+            let principal = caller.as_ref().map(|caller| Arc::clone(&caller.principal));
+            let uri = request.uri().clone();
+            // Borrowed, so that the large future is neither moved nor stored twice.
+            let handling = pin!(handler(caller, request));
+            let handled = async move {
+                let response = handling.await;
+                let has_failed = response.status().is_client_error() || response.status().is_server_error();
+                if let Some(principal) = principal.filter(|_| has_failed && !early::is_counted()) {
+                    endings::count_response(state, &principal, uri.path(), &response);
+                }
+                response
+            };
+            return early::as_one_request(handled).await;
+        }
         Err(refusal) => refusal,
     };
-    audit_refusal(state, access, &request, of_token, &refusal);
     let code = refusal.problem().code.parse().unwrap_or(Code::Internal);
+    // Clients renew a token by themselves.
+    let is_renewed = code == Code::Unauthenticated && has_token && of_token.is_none();
+    let cause = if is_renewed { Code::SignInNeeded } else { code };
+    count_refusal(state, path, request.headers(), of_token.as_deref(), cause);
+    audit_refusal(state, access, &request, of_token, &refusal);
     let credentials = match presented(request.headers()) {
         Some(_) if has_token => Presented::Token,
         Some(_) => Presented::Key,
@@ -84,6 +105,39 @@ pub async fn authorize<A: Future<Output = Response>>(
         Some(challenge) => refusal.challenging(challenge).into_response(),
         None => refusal.into_response(),
     }
+}
+
+/// Counts a request for servers that is not admitted. Anyone can send these, so they get no record and name no server.
+pub(crate) fn count_refusal(
+    state: &EdgeState,
+    path: &str,
+    headers: &HeaderMap,
+    of_token: Option<&Principal>,
+    code: Code,
+) {
+    if endings::Address::of(path).is_none() {
+        return;
+    }
+    let (key, session) = (presented(headers), session_token(headers));
+    let cause = match (code, key) {
+        (Code::Unauthenticated, None) if path.starts_with("/mcp") => Code::SignInNeeded,
+        // The session of the web UI has expired.
+        (Code::Unauthenticated, None) if session.is_some() || headers.contains_key("sec-fetch-site") => {
+            return;
+        }
+        _ => code,
+    };
+    let client = match (of_token, key) {
+        (Some(principal), _) => Some(principal.name.clone()),
+        (None, Some(key)) => key.and_then(|key| state.access.key_name(key)),
+        (None, None) => session
+            .and_then(|token| state.authenticate_session(token))
+            .map(|principal| principal.name),
+    };
+    state
+        .upstreams
+        .gate()
+        .count_early(client.as_deref().unwrap_or(UNKNOWN_CLIENT), "", cause);
 }
 
 /// Records a request that lacks a permission or has wrong credentials.

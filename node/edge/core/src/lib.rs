@@ -8,6 +8,7 @@
 //! - [`address`]: the addresses at which people and clients reach the node; `client_address`: the addresses of clients
 //! - [`trace`]: the layer around every request; [`auth`], [`rules`], `origin`, `cors`: its checks; [`caller`]: their result
 //! - [`resource`]: OAuth metadata; [`audited`]: the audit log; [`per_minute`]: bounds for callers without credentials
+//! - [`endings`]: refused requests in the history of calls
 //! - [`withdrawals`]: nodes that have not confirmed a change, and nodes that are out of date
 //! - [`body`], [`extract`]: requests; [`headers`], [`sse`], [`problem`], [`jsonrpc_problem`], [`scim_problem`]: responses
 //! - [`peer`]: HTTP between nodes
@@ -26,6 +27,7 @@ pub mod certificates;
 mod client_address;
 pub mod connections;
 mod cors;
+pub mod endings;
 pub mod extract;
 pub mod headers;
 pub mod jsonrpc_problem;

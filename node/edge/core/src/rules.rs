@@ -96,6 +96,7 @@ const USER: Access = Access::Role(Role::User);
 const OPERATOR: Access = Access::Role(Role::Operator);
 const ADMIN: Access = Access::Role(Role::Admin);
 const OPERATOR_OR_OWNER: Access = Access::Delegated(Role::Operator, Delegates::Owners);
+const OPERATOR_OR_AUDITOR: Access = Access::Delegated(Role::Operator, Delegates::Auditors);
 const ADMIN_OR_OWNER: Access = Access::Delegated(Role::Admin, Delegates::Owners);
 const ADMIN_OR_AUDITOR: Access = Access::Delegated(Role::Admin, Delegates::Auditors);
 const ADMIN_OR_PLANNER: Access = Access::Delegated(Role::Admin, Delegates::Planners);
@@ -231,6 +232,7 @@ pub const RULES: &[Rule] = &[
     // limits and the record of calls
     rule("GET", "/api/v1/call-records", ADMIN_OR_AUDITOR),
     rule("GET", "/api/v1/call-records/export", ADMIN_OR_AUDITOR),
+    scoped("GET", "/api/v1/call-records/{id}", OPERATOR_OR_AUDITOR),
     rule("GET", "/api/v1/limits", ADMIN_OR_AUDITOR),
     rule("PUT", "/api/v1/limits/{name}", ADMIN),
     rule("DELETE", "/api/v1/limits/{name}", ADMIN),
@@ -258,6 +260,7 @@ pub const RULES: &[Rule] = &[
     rule("PATCH", "/api/v1/collections/{name}", USER),
     // observation
     scoped("GET", "/api/v1/overview", OPERATOR),
+    rule("DELETE", "/api/v1/warnings/{id}", OPERATOR),
     scoped("GET", "/api/v1/events", OPERATOR),
     scoped("GET", "/api/v1/call-history", OPERATOR),
     scoped("GET", "/api/v1/call-history/calls", OPERATOR),
@@ -308,6 +311,7 @@ pub const RULES: &[Rule] = &[
     rule("GET", "/api/v1/users/{name}", ADMIN_OR_AUDITOR),
     rule("PATCH", "/api/v1/users/{name}", ADMIN),
     rule("DELETE", "/api/v1/users/{name}", ADMIN),
+    rule("GET", "/api/v1/users/{name}/summary", OPERATOR_OR_AUDITOR),
     rule("POST", "/api/v1/users/{name}/invitation", ADMIN),
     rule("POST", "/api/v1/users/{name}/accounts", ADMIN),
     rule("DELETE", "/api/v1/users/{name}/accounts/{account}", ADMIN),

@@ -6,7 +6,7 @@ use axum::response::Response;
 use futures::future::join_all;
 use http::{HeaderMap, Method, StatusCode};
 use serde_json::value::RawValue;
-use troupe_calls::{CALLS_IN_FLIGHT_MAX, Refusal, Session};
+use troupe_calls::Session;
 use troupe_protocol::jsonrpc::{Kind, Message, ParseError};
 use troupe_protocol::mcp::{Era, ProtocolVersion, method};
 
@@ -56,19 +56,24 @@ pub(super) async fn receive(
 
 /// The response to one message; `None` if the message is not a request.
 async fn answer(context: &Context<'_>, session: &Arc<Session>, text: &str) -> Option<String> {
+    let refuse = |fault: Fault| {
+        let response = fault.to_json();
+        context.count(fault);
+        Some(response)
+    };
     let message = match Message::parse_str(text) {
         Ok(message) => message,
-        Err(error) => return Some(Fault::not_a_message(&error).to_json()),
+        Err(error) => return refuse(Fault::not_a_message(&error)),
     };
     match message.kind {
         Kind::Request if message.method() == method::INITIALIZE => {
             let fault = Fault::invalid_request("`initialize` must not be part of a batch");
-            Some(fault.of(&message).to_json())
+            refuse(fault.of(&message))
         }
         Kind::Request => {
             let id = message.id?.get();
             let Some(in_session) = session.begin_call(id) else {
-                let refused = Refusal::TooManyCalls(CALLS_IN_FLIGHT_MAX).into_answer(Era::Legacy);
+                let refused = context.too_many_calls().into_answer(Era::Legacy);
                 return Some(refused.to_response(id));
             };
             let request = legacy::client_request(context, &message, session, None);

@@ -6,6 +6,7 @@ use http::header::{CONNECTION, CONTENT_TYPE};
 use http::{HeaderValue, StatusCode};
 use serde_json::value::RawValue;
 use troupe_calls::Refusal;
+use troupe_edge::endings::Failure;
 use troupe_protocol::error::{Code, Coded, Problem};
 use troupe_protocol::jsonrpc::{Kind, Message, ParseError, code as jsonrpc_code, edit};
 use troupe_protocol::mcp::{ProtocolVersion, code as mcp_code};
@@ -28,6 +29,8 @@ pub struct Fault {
     id: Option<Box<RawValue>>,
     /// Whether the rest of the body was not read, so that the connection must be closed.
     closes: bool,
+    /// What the history of calls gets. The stable code, if there is one, replaces its cause.
+    failure: Box<Failure>,
 }
 
 impl Fault {
@@ -40,7 +43,20 @@ impl Fault {
             data: None,
             id: None,
             closes: false,
+            failure: Box::new(Failure::new(Code::InvalidField)),
         }
+    }
+
+    /// Marks an error after which clients continue by themselves.
+    pub fn normal_step(mut self) -> Self {
+        self.failure.cause = Code::ProtocolStep;
+        self
+    }
+
+    /// The error as it is counted.
+    pub fn into_failure(mut self) -> Failure {
+        self.failure.cause = self.stable.unwrap_or(self.failure.cause);
+        *self.failure
     }
 
     fn coded(stable: Code, message: impl Into<String>) -> Self {
@@ -77,7 +93,7 @@ impl Fault {
         );
         Self {
             data: Some(data),
-            ..fault
+            ..fault.normal_step()
         }
     }
 
@@ -94,7 +110,7 @@ impl Fault {
     /// 400, -32601: the method does not exist here.
     pub fn method_not_found(method: &str) -> Self {
         let message = format!("method not found: {method}");
-        Self::new(StatusCode::BAD_REQUEST, jsonrpc_code::METHOD_NOT_FOUND, message)
+        Self::new(StatusCode::BAD_REQUEST, jsonrpc_code::METHOD_NOT_FOUND, message).normal_step()
     }
 
     /// 400, -32602: invalid parameters that the edge itself needs.
@@ -120,13 +136,13 @@ impl Fault {
     pub fn unknown_session() -> Self {
         let message = "session not found. If the session has expired, or has ended at the node's limit of sessions, send \
                        `initialize` without Mcp-Session-Id";
-        Self::new(StatusCode::NOT_FOUND, jsonrpc_code::INVALID_REQUEST, message)
+        Self::new(StatusCode::NOT_FOUND, jsonrpc_code::INVALID_REQUEST, message).normal_step()
     }
 
     /// 404: the stream does not exist, is closed, or belongs to another owner.
     pub fn unknown_stream() -> Self {
         let message = "stream not found. If the stream was closed, open a new stream with GET";
-        Self::new(StatusCode::NOT_FOUND, jsonrpc_code::INVALID_REQUEST, message)
+        Self::new(StatusCode::NOT_FOUND, jsonrpc_code::INVALID_REQUEST, message).normal_step()
     }
 
     /// 400: a legacy request outside any session.
@@ -248,7 +264,8 @@ impl Fault {
     }
 
     /// Adds the ID of the message if it is a request. The ID of a response belongs to a request of the server.
-    pub fn of(self, message: &Message<'_>) -> Self {
+    pub fn of(mut self, message: &Message<'_>) -> Self {
+        self.failure.note_message(message);
         let id = message.id.filter(|_| message.kind == Kind::Request);
         self.with_id(id)
     }
@@ -304,6 +321,7 @@ impl IntoResponse for Fault {
         if self.status == StatusCode::METHOD_NOT_ALLOWED {
             headers.insert(http::header::ALLOW, HeaderValue::from_static("POST"));
         }
+        response.extensions_mut().insert(self.into_failure());
         response
     }
 }

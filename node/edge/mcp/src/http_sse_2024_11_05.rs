@@ -22,9 +22,7 @@ use serde_json::value::RawValue;
 use tokio::sync::mpsc;
 use tokio::time::{Instant, Interval, Sleep, sleep};
 use tokio_util::sync::CancellationToken;
-use troupe_calls::{
-    Answer, CALLS_IN_FLIGHT_MAX, CallInSession, Notice, Notices, Refusal, Session, SessionId, StreamInSession,
-};
+use troupe_calls::{Answer, CallInSession, Notice, Notices, Session, SessionId, StreamInSession};
 use troupe_edge::port::FinalSlash;
 use troupe_edge::sse::{KEEP_ALIVE, frame, keep_alive};
 use troupe_edge::{Caller, sse};
@@ -312,10 +310,11 @@ async fn take(context: &Context<'_>, message: &Message<'_>, headers: &HeaderMap)
         // Notifications and responses have no response.
         (Kind::Notification | Kind::Response, None) => None,
     };
-    if let Some(fault) = refused.map(|fault| fault.of(message))
-        && !to_client.send(&fault.to_json()).await
-    {
-        return Err(fault);
+    if let Some(fault) = refused.map(|fault| fault.of(message)) {
+        if !to_client.send(&fault.to_json()).await {
+            return Err(fault);
+        }
+        context.count(fault);
     }
     Ok(accepted())
 }
@@ -377,7 +376,7 @@ async fn call(
 ) {
     let reply_to = legacy::reply_to(context, message);
     let Some(in_session) = session.begin_call(&reply_to.id) else {
-        let refused = Refusal::TooManyCalls(CALLS_IN_FLIGHT_MAX).into_answer(Era::Legacy);
+        let refused = context.too_many_calls().into_answer(Era::Legacy);
         to_client.send(&refused.to_response(&reply_to.id)).await;
         return;
     };

@@ -14,8 +14,7 @@ use tokio::sync::mpsc;
 use tokio_util::sync::CancellationToken;
 use troupe_calls::sessions::replay::NOTICES;
 use troupe_calls::{
-    Answer, CALLS_IN_FLIGHT_MAX, CallInSession, Client, ClientRequest, Introduction, NewSession, Notice,
-    Refusal, Session,
+    Answer, CallInSession, Client, ClientRequest, Introduction, NewSession, Notice, Refusal, Session,
 };
 use troupe_protocol::access::{Identity, Principal};
 use troupe_protocol::jsonrpc::{Kind, Message, RawMessage, RawReply, edit};
@@ -66,7 +65,12 @@ pub(super) fn owner_of(principal: &Principal) -> String {
 
 /// The session that the request belongs to.
 pub(super) async fn session_of(context: &Context<'_>) -> Result<Arc<Session>, Fault> {
-    let id = context.headers.session_id.ok_or_else(Fault::no_session)?;
+    let id = match (context.headers.session_id, &context.body) {
+        (Some(id), _) => id,
+        (None, Some(_)) => return Err(Fault::no_session()),
+        // Clients try GET to find out which transport an address has.
+        (None, None) => return Err(Fault::no_session().normal_step()),
+    };
     let session = context
         .state
         .gateway
@@ -190,7 +194,7 @@ async fn call(
         ..reply_to(context, message)
     };
     let Some(in_session) = session.begin_call(&reply_to.id) else {
-        let refusal = Refusal::TooManyCalls(CALLS_IN_FLIGHT_MAX);
+        let refusal = context.too_many_calls();
         return Ok(reply_to.answer(refusal.into_answer_at(&context.endpoint, Era::Legacy)));
     };
     let (notifications, received) = context

@@ -49,7 +49,7 @@ use axum::routing::post;
 use futures::future::BoxFuture;
 use http::request::Parts;
 use http::{HeaderMap, HeaderValue, Method};
-use troupe_calls::{Endpoint, Notice};
+use troupe_calls::{Endpoint, Notice, Refusal};
 use troupe_edge::body::{BodyLimits, WholeBody, read_body_of};
 use troupe_edge::caller::unauthenticated;
 use troupe_edge::port::{Answered, McpEndpoints};
@@ -57,7 +57,7 @@ use troupe_edge::problem::ApiError;
 use troupe_edge::rules::{Access, access_of};
 use troupe_edge::state::Missing;
 use troupe_edge::trace::{self, OnRoute};
-use troupe_edge::{Caller, Proof};
+use troupe_edge::{Caller, Proof, endings};
 use troupe_protocol::access::Principal;
 use troupe_protocol::jsonrpc::{Message, ParseError};
 use troupe_protocol::mcp::Era;
@@ -242,6 +242,17 @@ impl<'a> Context<'a> {
                 kept.insert(name.clone(), values.join(&b", "[..]));
             }
         }
+    }
+
+    /// Counts an error that is not the HTTP response: it is sent on a stream, or in the response to a batch.
+    fn count(&self, fault: Fault) {
+        let path = self.endpoint.to_string();
+        endings::count(self.state, &self.principal, &path, &fault.into_failure());
+    }
+
+    /// The refusal of a request for which its session has no room.
+    fn too_many_calls(&self) -> Refusal {
+        self.state.gateway.too_many_calls(&self.endpoint, &self.principal)
     }
 
     /// Whether the caller may still read the resource of a notice.

@@ -1,6 +1,11 @@
 //! An example server: MCP over standard input and output, with a table of `examples.toml` as its data.
 
-use std::{cell::RefCell, collections::BTreeSet, process::ExitCode, time::Duration};
+use std::{
+    cell::{Cell, RefCell},
+    collections::BTreeSet,
+    process::ExitCode,
+    time::Duration,
+};
 
 use futures::{StreamExt, stream};
 use serde_json::{Value, json};
@@ -26,11 +31,12 @@ pub async fn run(name: &str) -> Result<ExitCode, CliError> {
     let unknown = || CliError::Usage(format!("the demo has no server {name:?}"));
     let server = examples.server(name).ok_or_else(unknown)?;
     let table = &RefCell::new(server.table());
+    let calls = &Cell::new(0);
     let lines = stream::unfold(
         BufReader::new(tokio::io::stdin()).lines(),
         |mut lines| async move { Some((lines.next_line().await.ok()??, lines)) },
     );
-    let responses = lines.map(|line| respond(server, table, line));
+    let responses = lines.map(|line| respond(server, table, calls, line));
     let mut responses = std::pin::pin!(responses.buffer_unordered(CALLS_IN_FLIGHT_MAX));
     let mut stdout = tokio::io::stdout();
     while let Some(response) = responses.next().await {
@@ -45,7 +51,12 @@ pub async fn run(name: &str) -> Result<ExitCode, CliError> {
 }
 
 /// `None` for a message that is no request.
-async fn respond(server: &Server, table: &RefCell<Vec<Fields>>, line: String) -> Option<Value> {
+async fn respond(
+    server: &Server,
+    table: &RefCell<Vec<Fields>>,
+    calls: &Cell<u32>,
+    line: String,
+) -> Option<Value> {
     let request: Value = serde_json::from_str(&line).ok()?;
     let (id, params) = (request.get("id")?, &request["params"]);
     let error = |code: i64, message: &str| {
@@ -68,8 +79,10 @@ async fn respond(server: &Server, table: &RefCell<Vec<Fields>>, line: String) ->
             };
             let latency_ms = fastrand::u64(server.latency_ms / 2..=server.latency_ms * 3 / 2);
             tokio::time::sleep(Duration::from_millis(latency_ms)).await;
+            // Counted, because random failures come in clusters, which would raise a warning.
+            calls.set(calls.get().wrapping_add(1));
             let outcome = match &server.failure {
-                Some(failure) if fastrand::u32(..failure.one_in) == 0 => Err(failure.text.clone()),
+                Some(failure) if calls.get().is_multiple_of(failure.one_in) => Err(failure.text.clone()),
                 _ => call(tool, &mut table.borrow_mut(), &params["arguments"]),
             };
             let is_error = outcome.is_err();

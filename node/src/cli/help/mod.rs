@@ -37,7 +37,7 @@ const GROUPS: [(&str, &[&str]); 8] = [
         ],
     ),
     ("Setup", &["export", "apply"]),
-    ("Cluster", &["node", "event", "backup", "restore"]),
+    ("Cluster", &["node", "event", "warning", "backup", "restore"]),
     ("Other", &["actor", "record", "bench", "completions"]),
 ];
 

@@ -15,7 +15,7 @@ use troupe_edge::certificates::{self, CertificateFiles, CertificateStore};
 use troupe_edge::port::{Pages, Port, actor::Edge, listener::ConnectionLimits, peers};
 use troupe_edge::{EdgeState, audited::LoggedReads, state::Handles};
 use troupe_edge_api::rest::{blobs::PeerCarrier, setup};
-use troupe_edge_api::status::{UNENCRYPTED, own_warnings};
+use troupe_edge_api::status::{UNENCRYPTED, offer_to_history, own_warnings};
 use troupe_edge_api::{ApiContext, ApiState, LiveChannels, live};
 use troupe_edge_mcp::McpState;
 use troupe_edge_openai::{Budgets, OpenAiContext, OpenAiState};
@@ -276,6 +276,7 @@ fn issuers(
 }
 
 fn events_child(state: &ApiState, path: ActorPath, generation: Generation) -> ChildSpec {
+    offer_to_history(state);
     let node = state.clone();
     let sources = EventSources {
         registry: state.registry.clone(),

@@ -49,6 +49,14 @@ async fn values_after(segment: &str, node: &Node, things: &Things) -> Vec<String
         "documents" => &things.document,
         "responses" => &things.response,
         "approvals" => return all("/api/v1/approvals", "id").await,
+        // The audit log would repeat a filter for the address.
+        "call-records" => {
+            return all(
+                "/api/v1/call-records?method=resources/read&outcome=answered",
+                "id",
+            )
+            .await;
+        }
         "traces" => return things.traces.clone(),
         "actors" => {
             let name = text(&node.api.get("/api/v1/status").await.ok()["node_name"]);

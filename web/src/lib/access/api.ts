@@ -1,6 +1,5 @@
 // The API of users, groups, keys, access rules, limits and call records: paths and types in one place.
-import { here } from "../address";
-import { type CallOptions, del, get, patch, path, post, put, withQuery } from "../api";
+import { type CallOptions, del, get, patch, path, post, put } from "../api";
 import type {
   AccessChange,
   AccessDefault,
@@ -10,8 +9,6 @@ import type {
   AccessQuestion,
   AccessRule,
   CallerLimit,
-  CallRecordPage,
-  CallRecordQuery,
   CreatedKey,
   Group,
   KeyInfo,
@@ -90,10 +87,4 @@ export const limits = {
   /** Creates a limit, or replaces the one with this name. */
   put: (name: string, definition: LimitDefinition) => put<Limit>(path`/limits/${name}`, definition),
   remove: (name: string) => del<void>(path`/limits/${name}`),
-};
-
-export const callRecords = {
-  find: (query: CallRecordQuery, options?: CallOptions) => get<CallRecordPage>("/call-records", query, options),
-  /** The URL of the matching records as JSON lines. */
-  exportUrl: (query: CallRecordQuery) => here(`/api/v1${withQuery("/call-records/export", query)}`),
 };

@@ -1,23 +1,31 @@
 import { expect, it } from "vitest";
-import { callsAddress, filterOf, queryOf } from "./calls";
+import type { CallRecord } from "../types";
+import { callsAddress, fits, mergedFailures, rangeOf, tracesAddress } from "./calls";
 
-const NOW = Date.parse("2026-12-22T12:00:00Z");
+const NOW = Date.parse("2026-12-31T12:00:00Z");
 
 it("keeps a search in the address of the page", () => {
-  const address = callsAddress({ caller: "ada", tool: "shop__delete_order", outcome: "refused", period: "24h" });
-  expect(address).toBe("/access/calls?caller=ada&tool=shop__delete_order&outcome=refused&period=24h");
-  const filter = filterOf(address.split("?")[1]);
-  expect(queryOf(filter, NOW)).toEqual({ caller: "ada", tool: "shop__delete_order", outcome: "refused", since: "2026-12-21T12:00:00.000Z" });
+  expect(callsAddress({ caller: "ada", tool: "shop__delete_order", period: "24h" })).toBe("/console/calls?caller=ada&tool=shop__delete_order&period=24h");
+  expect(callsAddress({ caller: "ada" })).toBe("/console/calls?caller=ada&period=all");
 });
 
-it("ignores unknown outcomes, periods and dates", () => {
-  expect(queryOf(filterOf("period=dates&from=yesterday"), NOW)).toEqual({});
-  expect(queryOf(filterOf("outcome=toString&period=century"), NOW)).toEqual({});
-  expect(queryOf(filterOf(undefined), NOW)).toEqual({});
+it("leads from the former list of traces to the calls", () => {
+  expect(tracesAddress({ view: "traces", node: "n", failed: "true" })).toBe("/console/calls?node=n&view=errors");
+  expect(tracesAddress({ search: "a".repeat(32) })).toBe(`/console/traces/${"a".repeat(32)}`);
 });
 
-it("searches between two moments of the browser's time zone", () => {
-  const filter = { ...filterOf(""), period: "dates" as const, from: "2026-12-01T08:00", to: "" };
-  expect(queryOf(filter, NOW)).toEqual({ since: new Date("2026-12-01T08:00").toISOString() });
-  expect(callsAddress(filter)).toBe("/access/calls?period=dates&from=2026-12-01T08%3A00");
+it("searches between two moments of the browser's time zone, and ignores invalid ones", () => {
+  expect(rangeOf("dates", "2026-12-01T08:00", "yesterday", NOW)).toEqual({ since: new Date("2026-12-01T08:00").toISOString() });
+  expect(rangeOf("30d", "", "", NOW)).toEqual({ since: "2026-12-01T12:00:00.000Z" });
+  expect(rangeOf("all", "2026-12-01T08:00", "", NOW)).toEqual({});
+});
+
+it("matches names as the node does", () => {
+  expect([fits("", undefined), fits("get-*", "get-sum"), fits("a.b", "axb"), fits("shop__a", "a", "shop__a")]).toEqual([true, true, false, true]);
+});
+
+it("lists the errors of a server before newer refusals", () => {
+  const page = (outcome: string, ...ids: string[]) => ({ items: ids.map((id) => ({ id, outcome }) as CallRecord), unanswered: ["beta"] });
+  const { items, unanswered } = mergedFailures([page("tool_error", "3", "1"), page("refused", "9", "8"), page("lost", "2")], 4);
+  expect([items.map(({ id }) => id), unanswered]).toEqual([["3", "2", "1", "9"], ["beta"]]);
 });

@@ -1,18 +1,11 @@
-// The search for call records, as a form and in the address of the page. Pure.
-import { withQuery } from "../api";
-import type { CallRecordOutcome, CallRecordQuery } from "../types";
+// The list of calls: its outcomes, its periods and its address. Pure.
+import { type Query, withQuery } from "../api";
+import type { CallRecordOutcome, CallRecordPage, CallRecordQuery } from "../types";
 
-const HOUR_MS = 3_600_000;
+const MONTH_MS = 30 * 86_400_000;
 
-export const PERIODS = {
-  "": { text: "Any time", ms: null },
-  "1h": { text: "Last hour", ms: HOUR_MS },
-  "24h": { text: "Last 24 hours", ms: 24 * HOUR_MS },
-  "7d": { text: "Last 7 days", ms: 7 * 24 * HOUR_MS },
-  "30d": { text: "Last 30 days", ms: 30 * 24 * HOUR_MS },
-  dates: { text: "Custom range", ms: null },
-} as const;
-export type Period = keyof typeof PERIODS;
+/** Periods beyond the history, in which administrators and auditors can search the records. */
+export const LONG_PERIODS = { "30d": "Last 30 d", all: "Any time", dates: "Custom range" };
 
 export const OUTCOMES: Record<CallRecordOutcome, string> = {
   answered: "Answered",
@@ -22,47 +15,39 @@ export const OUTCOMES: Record<CallRecordOutcome, string> = {
   lost: "No response",
 };
 
+export const WITHOUT_RESULT = Object.keys(OUTCOMES).filter((outcome) => outcome !== "answered");
+
+/** The newest calls of several pages. Refusals come last: one client past its limit would otherwise hide a server's errors. */
+export function mergedFailures(pages: CallRecordPage[], limit: number): CallRecordPage {
+  const items = pages.flatMap((page) => page.items);
+  items.sort((a, b) => Number(a.outcome === "refused") - Number(b.outcome === "refused") || (a.id < b.id ? 1 : -1));
+  return { items: items.slice(0, limit), unanswered: [...new Set(pages.flatMap((page) => page.unanswered ?? []))] };
+}
+
 /** The status of a recorded call. A lost call whose node failed has an unknown outcome. */
 export function statusOf({ outcome, code }: { outcome: CallRecordOutcome; code?: string | null }): string {
   return code === "T3021" ? "outcome_unknown" : outcome;
 }
 
-/** `from` and `to` are values of date and time fields, in the browser's time zone. */
-export type CallFilter = { caller: string; server: string; tool: string; outcome: CallRecordOutcome | ""; period: Period; from: string; to: string };
-
-export function filterOf(querystring: string | undefined): CallFilter {
-  const query = new URLSearchParams(querystring);
-  const text = (name: string) => query.get(name) ?? "";
-  const oneOf = <T extends string>(name: string, known: Record<T, unknown>) => (Object.hasOwn(known, text(name)) ? (text(name) as T) : "");
-  return {
-    caller: text("caller"),
-    server: text("server"),
-    tool: text("tool"),
-    outcome: oneOf("outcome", OUTCOMES),
-    period: oneOf("period", PERIODS),
-    from: text("from"),
-    to: text("to"),
-  };
+/** The list of the calls that match; at any time, unless the search has a period. */
+export function callsAddress(search: Query): string {
+  return withQuery("/console/calls", { ...search, period: search.period || "all" });
 }
 
-/** The page with the calls that match. */
-export function callsAddress(filter: Partial<CallFilter>): string {
-  const { from, to, ...others } = filter;
-  return withQuery("/access/calls", filter.period === "dates" ? filter : others);
+/** Where an address of the former list of traces leads. It was searched by title or correlation ID. */
+export function tracesAddress({ search = "", failed, node }: Record<string, string>): string {
+  if (/^[0-9a-f]{32}$/.test(search)) return `/console/traces/${search}`;
+  return withQuery("/console/calls", { node, tool: search && `*${search}*`, view: failed && "errors" });
 }
 
-export function queryOf(filter: CallFilter, now: number): CallRecordQuery {
-  const { caller, server, tool, outcome, period, from, to } = filter;
-  const { ms } = PERIODS[period];
+/** The start and end of a long period. `from` and `to` are values of date and time fields, in the browser's time zone. */
+export function rangeOf(period: string, from: string, to: string, now: number): CallRecordQuery {
   const moment = (value: string) => (period === "dates" && !Number.isNaN(Date.parse(value)) ? new Date(value).toISOString() : undefined);
-  const since = ms === null ? moment(from) : new Date(now - ms).toISOString();
-  const until = moment(to);
-  return {
-    ...(caller.trim() && { caller: caller.trim() }),
-    ...(server.trim() && { server: server.trim() }),
-    ...(tool.trim() && { tool: tool.trim() }),
-    ...(outcome && { outcome }),
-    ...(since && { since }),
-    ...(until && { until }),
-  };
+  return { since: period === "30d" ? new Date(now - MONTH_MS).toISOString() : moment(from), until: moment(to) };
+}
+
+/** Whether one of the names fits a condition, in which `*` stands for any characters. */
+export function fits(wanted: string | undefined, ...names: (string | null | undefined)[]): boolean {
+  const pattern = new RegExp(`^${(wanted || "*").replace(/[^\w*]/g, "\\$&").replaceAll("*", ".*")}$`);
+  return names.some((name) => pattern.test(name ?? ""));
 }

@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
-import type { ConversationEvent, Problem, ToolCall, Turn } from "$lib/types";
-import { applyEvent, isFinal, mergeHistory, openTurn, wasDenied } from "./turns";
+import type { ConversationEvent, ToolCall, Turn } from "$lib/types";
+import { applyEvent, isFinal, mergeHistory, openTurn } from "./turns";
 
 function turn(id: string, change: Partial<Turn> = {}): Turn {
   return {
@@ -126,11 +126,4 @@ it("finds the open turn", () => {
   expect(openTurn([turn("1", { status: "answered" }), turn("2")])?.id).toBe("2");
   expect(openTurn([turn("1", { status: "nothing_fits" })])).toBeUndefined();
   expect(isFinal("cancelled")).toBe(true);
-});
-
-it("tells a call that was not approved from a failed one", () => {
-  const problem = (code: string) => ({ problem: { code } as Problem });
-  expect(wasDenied(problem("T5007"))).toBe(true);
-  expect(wasDenied(problem("T3001"))).toBe(false);
-  expect(wasDenied({})).toBe(false);
 });

@@ -1,5 +1,5 @@
 // The turns of a conversation, kept up to date from what the live connection tells. Pure.
-import type { ConversationEvent, ToolCall, Turn, TurnStatus } from "$lib/types";
+import type { ConversationEvent, Turn, TurnStatus } from "$lib/types";
 
 export type Applied = {
   turns: Turn[];
@@ -53,14 +53,6 @@ function isPaused(turn: Turn): boolean {
 /** Whether the turn has ended, or pauses for an approval. */
 export function isFinal(status: TurnStatus): boolean {
   return status !== "routing" && status !== "calling";
-}
-
-/** The code of a call that the person did not approve. */
-const CALL_DENIED = "T5007";
-
-/** Whether the person did not approve a call: it was not made, and is no failure. */
-export function wasDenied(call: Pick<ToolCall, "problem">): boolean {
-  return call.problem?.code === CALL_DENIED;
 }
 
 /** The turn that is being answered, if any. */

@@ -21,6 +21,12 @@ export function periodBetween(fromMs: number, toMs: number): Query {
   return { period: Math.min(PERIODS_S["7d"], Math.max(1, Math.round((toMs - fromMs) / 1000))), until: new Date(toMs).toISOString() };
 }
 
+/** The shortest period that includes a time: a warning lasts longer than the default period. */
+export function periodSince(at: string | null | undefined): string {
+  const ageS = at ? (Date.now() - Date.parse(at)) / 1000 : 0;
+  return Object.entries(PERIODS_S).find(([, seconds]) => seconds > ageS)?.[0] ?? "7d";
+}
+
 export function serverHref(name: string): string {
   return `#/registry/servers/${encodeURIComponent(name)}`;
 }
@@ -34,4 +40,17 @@ export function actorHref(actor: string | number, node: string | null | undefine
 export function actorOf(id: string): { actor: string; node: string | undefined } {
   const [, actor = id, node] = id.match(/^(.*)@([0-9A-Z]{26})$/) ?? [];
   return { actor, node };
+}
+
+/** The page of a user, or of a key or account as calls name it. */
+export function clientHref(name: string): string {
+  return `#/access/clients/${encodeURIComponent(name)}`;
+}
+
+export function callHref(id: string): string {
+  return `#/console/calls/${id}`;
+}
+
+export function callsHref(conditions: Query): string {
+  return withQuery("#/console/calls", conditions);
 }

@@ -2,8 +2,9 @@
 import { get } from "$lib/api";
 import { now } from "$lib/clock.svelte";
 import { poll } from "$lib/poll";
+import { statusOf } from "$lib/registry";
 import { Resource } from "$lib/resource.svelte";
-import type { NodeOverview, Overview } from "$lib/types";
+import type { NodeOverview, Overview, ServerSummary } from "$lib/types";
 
 const POLL_MS = 1_000;
 const OLD_FROM_MS = 3_000;
@@ -13,6 +14,7 @@ class Cluster extends Resource<Overview> {
   #samples: NodeOverview[][] = [];
 
   readonly nodes = $derived(this.data?.nodes ?? []);
+  readonly servers = $derived(new Map(this.data?.servers.map((server) => [server.name, server])));
   readonly several = $derived(this.nodes.length > 1);
   readonly self = $derived(this.nodes.find((node) => node.is_self));
   /** Notes are no warnings, but a suspended actor waits for a person. */
@@ -41,8 +43,9 @@ class Cluster extends Resource<Overview> {
     return this.nodes.find(({ id }) => id === node)?.name ?? node ?? "";
   }
 
-  isFailing(server: string): boolean {
-    return this.warnings.some(({ code, subject }) => code === "calls_failing" && subject === server);
+  /** The state of a server that was read earlier. No event tells that its calls fail, but the overview does. */
+  stateOf(server: ServerSummary): string {
+    return statusOf({ ...server, is_failing: (this.servers.get(server.name) ?? server).is_failing });
   }
 
   /** The use of one processor in the last seconds, in words. */

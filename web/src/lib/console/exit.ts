@@ -1,25 +1,18 @@
 // Exit reasons of actors as text. Pure.
 import type { ExitReason } from "$lib/types";
 
+const WORDS = {
+  normal: "finished",
+  drained: "drained",
+  restart_requested: "restarted on request",
+  shutdown: "stopped on request",
+  killed: "killed",
+  failed: "failed",
+  panicked: "panicked",
+  start_failed: "could not start",
+};
+
 export function exitInWords(reason: ExitReason): string {
-  switch (reason.kind) {
-    case "normal":
-      return "finished";
-    case "drained":
-      return "drained";
-    case "restart_requested":
-      return "restarted on request";
-    case "shutdown":
-      return "stopped on request";
-    case "killed":
-      return "killed";
-    case "failed":
-      return `failed: ${reason.error}`;
-    case "panicked":
-      return `panicked: ${reason.error}`;
-    case "start_failed":
-      return `could not start: ${reason.error}`;
-    case "restart_intensity_exceeded":
-      return `stopped because ${reason.child} failed too often (last failure: ${exitInWords(reason.reason)})`;
-  }
+  if (reason.kind === "restart_intensity_exceeded") return `stopped because ${reason.child} failed too often (last failure: ${exitInWords(reason.reason)})`;
+  return "error" in reason ? `${WORDS[reason.kind]}: ${reason.error}` : WORDS[reason.kind];
 }

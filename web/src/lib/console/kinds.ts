@@ -23,6 +23,7 @@ export const PURPOSES: Record<string, string> = {
   links: "Connects to other nodes",
   live: "Sends updates to open pages",
   log: "Replicates changes to all nodes",
+  long_calls: "Runs long calls",
   membership: "Detects failed nodes",
   outcomes: "Counts the success of tools in chats",
   parking: "Holds calls that wait for input of a client",

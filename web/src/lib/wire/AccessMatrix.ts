@@ -13,6 +13,7 @@ servers: Array<string>,
  * One row for each caller.
  */
 rows: Array<AccessRow>, 
+rules: Array<Array<Array<string>>>, 
 /**
  * Parts that are missing.
  */

@@ -45,4 +45,5 @@ children: Array<string>,
 /**
  * The messages in the mailbox, oldest first; at most 50.
  */
-waiting_messages: Array<WaitingMessage>, };
+waiting_messages: Array<WaitingMessage>, 
+when_suspended?: string, };

@@ -10,7 +10,7 @@ export type Attention = {
  */
 node: string | null, 
 /**
- * The slow tool.
+ * The failing or slow tool, if the warning is about one tool.
  */
 tool: string | null, 
 /**
@@ -21,6 +21,22 @@ duration_ms: number | null,
  * The client that made most of the failed calls.
  */
 client: string | null, 
+/**
+ * ID of a warning about calls, with which a person can dismiss it.
+ */
+id?: string, 
+/**
+ * At most five of the refused clients, the most refused first.
+ */
+clients?: Array<string>, 
+/**
+ * Error code of most of the calls.
+ */
+cause?: string, 
+/**
+ * Time of the first call that led to the warning.
+ */
+since?: string, 
 /**
  * Type of the warning, such as `mailbox_growing`.
  */

@@ -29,6 +29,10 @@ failed: number,
  */
 refused: number, 
 /**
+ * Number of calls with the outcome `cancelled`.
+ */
+cancelled: number, 
+/**
  * Median duration in milliseconds.
  */
 p50_ms: number | null, 

@@ -16,6 +16,10 @@ since: string,
  */
 until: string, 
 /**
+ * Start of the oldest step of the whole history; absent before the first call.
+ */
+first_call_at?: string, 
+/**
  * Length of a step in seconds.
  */
 step_s: number, 

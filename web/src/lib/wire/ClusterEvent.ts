@@ -31,6 +31,7 @@ subject: string,
  * The event in sentences.
  */
 text: string, 
+object?: string, 
 /**
  * The report of a failover.
  */

@@ -14,6 +14,10 @@ name: string,
  */
 status: HealthStatus, 
 /**
+ * Whether the server or one of its tools has the warning `calls_failing`.
+ */
+is_failing: boolean, 
+/**
  * The node that runs the server's process; none if several nodes connect to the server.
  */
 node: string | null, };

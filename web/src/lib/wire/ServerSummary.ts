@@ -53,6 +53,10 @@ enabled: boolean,
  */
 status: HealthStatus, 
 /**
+ * Whether the server or one of its tools has the warning `calls_failing`.
+ */
+is_failing: boolean, 
+/**
  * Round-trip time of the last health check in milliseconds.
  */
 latency_ms: number | null, 

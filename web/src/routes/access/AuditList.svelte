@@ -4,7 +4,6 @@
   import { get } from "$lib/api";
   import { moment } from "$lib/format";
   import { Resource } from "$lib/resource.svelte";
-  import { scrollable } from "$lib/scrollable";
   import { toasts } from "$lib/toasts.svelte";
   import type { AuditEvent, AuditVerification, Page } from "$lib/types";
   import Empty from "../../components/Empty.svelte";
@@ -12,6 +11,7 @@
   import Problem from "../../components/Problem.svelte";
   import Search from "../../components/Search.svelte";
   import StatusBadge from "../../components/StatusBadge.svelte";
+  import Table from "../../components/Table.svelte";
 
   const PAGE_SIZE = 100;
   const SEARCH_PAUSE_MS = 250;
@@ -85,30 +85,28 @@
   {:else if audit.data.items.length === 0}
     <Empty title={isFiltered ? "No matching entries" : "No entries yet"} icon={ScrollText} />
   {:else}
-    <div class="scroll-x" {@attach scrollable("Audit log")}>
-      <table class="table">
-        <thead><tr><th scope="col">Time</th><th scope="col">User</th><th scope="col">Action</th><th scope="col">Target</th><th scope="col">Affected user</th><th scope="col">Outcome</th><th scope="col">Details</th></tr></thead>
-        <tbody>
-          {#each audit.data.items as event (event.id)}
-            <tr>
-              <td class="text-muted whitespace-nowrap tabular-nums">{moment(event.at)}</td>
-              <td class="whitespace-nowrap">{event.principal} <span class="text-muted text-xs">{event.role}</span></td>
-              <td class="font-mono text-xs whitespace-nowrap">{event.action}</td>
-              <td class="font-mono text-xs break-all">{event.subject}</td>
-              <td class="whitespace-nowrap">{event.person?.name ?? ""}</td>
-              <td><StatusBadge status={event.outcome} /></td>
-              <td class="text-muted text-xs">
-                {#each event.changes ?? [] as change, index (index)}
-                  <div class="font-mono break-all">{change.field}: {change.from ?? "–"} → {change.to ?? "–"}</div>
-                {/each}
-                {event.detail ?? ""}
-                {#if event.correlation_id}<a class="link" href="/console/traces/{event.correlation_id}" use:link>View trace</a>{/if}
-              </td>
-            </tr>
-          {/each}
-        </tbody>
-      </table>
-    </div>
+    <Table label="Audit log">
+      <thead><tr><th scope="col">Time</th><th scope="col">User</th><th scope="col">Action</th><th scope="col">Target</th><th scope="col">Affected user</th><th scope="col">Outcome</th><th scope="col">Details</th></tr></thead>
+      <tbody>
+        {#each audit.data.items as event (event.id)}
+          <tr>
+            <td class="text-muted whitespace-nowrap tabular-nums">{moment(event.at)}</td>
+            <td class="whitespace-nowrap">{event.principal} <span class="text-muted text-xs">{event.role}</span></td>
+            <td class="font-mono text-xs whitespace-nowrap">{event.action}</td>
+            <td class="font-mono text-xs break-all">{event.subject}</td>
+            <td class="whitespace-nowrap">{event.person?.name ?? ""}</td>
+            <td><StatusBadge status={event.outcome} /></td>
+            <td class="text-muted text-xs">
+              {#each event.changes ?? [] as change, index (index)}
+                <div class="font-mono break-all">{change.field}: {change.from ?? "–"} → {change.to ?? "–"}</div>
+              {/each}
+              {event.detail ?? ""}
+              {#if event.correlation_id}<a class="link" href="/console/traces/{event.correlation_id}" use:link>View trace</a>{/if}
+            </td>
+          </tr>
+        {/each}
+      </tbody>
+    </Table>
     {#if audit.data.next_cursor}<div class="border-line border-t p-3 text-center"><button type="button" class="btn btn-small" disabled={loadingMore} onclick={more}>{loadingMore ? "Loading …" : "Show older entries"}</button></div>{/if}
   {/if}
 </section>

@@ -83,7 +83,7 @@
         <p class="flex flex-wrap items-center gap-2"><StatusBadge status={decision} />{answer.reason}</p>
         {#if answer.rule}
           <div><RuleText rule={answer.rule} /></div>
-          <p class="text-muted text-xs">Rule <code class="font-mono">{answer.rule.id}</code>{answer.rule.note ? `: ${answer.rule.note}` : ""}</p>
+          <p class="text-muted text-xs">Rule <a class="link font-mono underline" href="#/access/rules?show={answer.rule.id}">{answer.rule.id}</a>{answer.rule.note ? `: ${answer.rule.note}` : ""}</p>
         {/if}
         {#each answer.closed_by ?? [] as rule (rule.id)}<div><RuleText {rule} /></div>{/each}
       </div>

@@ -5,10 +5,9 @@
   import { membershipChanges } from "$lib/access/groups";
   import { knownServers } from "$lib/access/known";
   import type { Group, User } from "$lib/types";
-  import Dialog from "../../components/Dialog.svelte";
+  import FormDialog from "../../components/FormDialog.svelte";
   import ListField from "../../components/ListField.svelte";
   import Managed from "../../components/Managed.svelte";
-  import Problem from "../../components/Problem.svelte";
 
   let { group, taken, known, onclose, onsaved }: { group: Group | null; taken: string[]; known: User[]; onclose: () => void; onsaved: () => void } = $props();
 
@@ -23,15 +22,10 @@
   let servers = $state.raw<string[]>([]);
   /** Whether the group exists while its members are still being added. */
   let isCreated = $state(false);
-  let saving = $state(false);
-  let error = $state.raw<Error | null>(null);
 
   void knownServers().then((found) => (servers = found));
 
-  async function save(event: SubmitEvent) {
-    event.preventDefault();
-    saving = true;
-    error = null;
+  async function save() {
     try {
       if (!before && !isCreated && taken.includes(name.trim())) throw new Error(`The group ${name.trim()} already exists. Edit that group instead.`);
       // Nodes of earlier releases refuse these fields.
@@ -43,44 +37,34 @@
         await users.change(change.name, { groups: change.groups });
       }
       onclose();
-    } catch (reason) {
-      error = reason as Error;
     } finally {
-      saving = false;
       onsaved();
     }
   }
 </script>
 
-<Dialog title={before ? `Edit ${before.name}` : "Add group"} {onclose}>
-  <form id="{id}-form" class="space-y-4" onsubmit={save}>
-    <Managed table="groups" name={before?.name} warns />
-    {#if !before}
-      <div>
-        <label class="label" for="{id}-name">Name</label>
-        <input id="{id}-name" class="field" required maxlength="64" autocomplete="off" placeholder="sales" readonly={isCreated} bind:value={name} />
-      </div>
-    {/if}
-    <ListField label="Members" bind:values={members} known={known.map((user) => user.name)} placeholder="Add a user" />
-    <ListField
-      label="Single sign-on groups"
-      bind:values={claims}
-      placeholder="crm-users"
-      hint="Accounts whose “groups” claim contains one of these values also belong to this group."
-    />
-    <ListField label="Owned servers" bind:values={owns} known={servers} placeholder="Add a server" hint="The members manage the settings, access rules and approvals of these servers, but not their commands, addresses or sandboxes." />
+<FormDialog title={before ? `Edit ${before.name}` : "Add group"} {onclose} action={before ? "Save" : "Add"} disabled={name.trim() === ""} onsubmit={save}>
+  <Managed table="groups" name={before?.name} warns />
+  {#if !before}
     <div>
-      <label class="flex items-center gap-2 text-sm"><input type="checkbox" aria-describedby="{id}-audits-hint" bind:checked={audits} />Auditors</label>
-      <p id="{id}-audits-hint" class="hint">The members read the audit log, the call records and all access settings.</p>
+      <label class="label" for="{id}-name">Name</label>
+      <input id="{id}-name" class="field" required maxlength="64" autocomplete="off" placeholder="sales" readonly={isCreated} bind:value={name} />
     </div>
-    <div>
-      <label class="flex items-center gap-2 text-sm"><input type="checkbox" aria-describedby="{id}-plans-hint" bind:checked={plans} />Planners</label>
-      <p id="{id}-plans-hint" class="hint">The members export the setup and make dry runs of setup files.</p>
-    </div>
-    {#if error}<Problem {error} />{/if}
-  </form>
-  {#snippet footer()}
-    <button type="button" class="btn" onclick={onclose}>Cancel</button>
-    <button type="submit" form="{id}-form" class="btn btn-primary" disabled={saving || name.trim() === ""}>{saving ? "Saving …" : before ? "Save" : "Add"}</button>
-  {/snippet}
-</Dialog>
+  {/if}
+  <ListField label="Members" bind:values={members} known={known.map((user) => user.name)} placeholder="Add a user" />
+  <ListField
+    label="Single sign-on groups"
+    bind:values={claims}
+    placeholder="crm-users"
+    hint="Accounts whose “groups” claim contains one of these values also belong to this group."
+  />
+  <ListField label="Owned servers" bind:values={owns} known={servers} placeholder="Add a server" hint="The members manage the settings, access rules and approvals of these servers, but not their commands, addresses or sandboxes." />
+  <div>
+    <label class="flex items-center gap-2 text-sm"><input type="checkbox" aria-describedby="{id}-audits-hint" bind:checked={audits} />Auditors</label>
+    <p id="{id}-audits-hint" class="hint">The members read the audit log, the call records and all access settings.</p>
+  </div>
+  <div>
+    <label class="flex items-center gap-2 text-sm"><input type="checkbox" aria-describedby="{id}-plans-hint" bind:checked={plans} />Planners</label>
+    <p id="{id}-plans-hint" class="hint">The members export the setup and make dry runs of setup files.</p>
+  </div>
+</FormDialog>

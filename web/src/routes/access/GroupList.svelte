@@ -4,33 +4,26 @@
   import { groups, users } from "$lib/access/api";
   import { membersOf } from "$lib/access/groups";
   import { plural } from "$lib/format";
-  import { Resource } from "$lib/resource.svelte";
-  import { scrollable } from "$lib/scrollable";
+  import { polled } from "$lib/polled.svelte";
   import { session } from "$lib/session.svelte";
   import { toasts } from "$lib/toasts.svelte";
-  import type { Group, User } from "$lib/types";
+  import type { Group } from "$lib/types";
   import Confirm from "../../components/Confirm.svelte";
   import Empty from "../../components/Empty.svelte";
-  import Loading from "../../components/Loading.svelte";
   import Managed from "../../components/Managed.svelte";
-  import Problem from "../../components/Problem.svelte";
+  import Pending from "../../components/Pending.svelte";
+  import Table from "../../components/Table.svelte";
   import GroupDialog from "./GroupDialog.svelte";
 
   /** Members that a row names; the dialog shows all. */
   const NAMES = 8;
-  const list = new Resource<{ groups: Group[]; users: User[] }>();
+  const list = polled(() => null, async (signal) => {
+    const [all, known] = await Promise.all([users.list({ signal }), groups.list({ signal })]);
+    return { users: all, groups: known };
+  });
   let adding = $state(false);
   let editing = $state.raw<Group | null>(null);
   let removing = $state<string | null>(null);
-
-  read();
-
-  function read() {
-    void list.load(async (signal) => {
-      const [known, all] = await Promise.all([groups.list({ signal }), users.list({ signal })]);
-      return { groups: known, users: all };
-    });
-  }
 </script>
 
 <section class="panel" aria-label="Groups" aria-busy={list.loading}>
@@ -39,56 +32,51 @@
     <p class="text-muted text-xs">Access rules and limits can apply to a group.</p>
     {#if session.may("admin")}<button type="button" class="btn btn-primary ml-auto" onclick={() => (adding = true)}><Plus class="size-4" aria-hidden="true" />Add group</button>{/if}
   </div>
-  {#if list.error && !list.data}
-    <div class="p-4"><Problem error={list.error} what="The groups could not be loaded" again={read} /></div>
-  {:else if !list.data}
-    <Loading label="Loading groups" />
+  {#if !list.data}
+    <Pending error={list.error} what="groups" again={list.read} />
   {:else if list.data.groups.length === 0}
     <Empty title="No groups yet" icon={UsersRound}>A group is a set of users, such as a department. Access rules and limits can apply to a group.</Empty>
   {:else}
-    <div class="scroll-x" {@attach scrollable("Groups")}>
-      <table class="table">
-        <caption class="sr-only">Groups</caption>
-        <thead>
-          <tr><th scope="col">Group</th><th scope="col">Members</th><th scope="col" class="hidden md:table-cell">Single sign-on groups</th><th scope="col"><span class="sr-only">Actions</span></th></tr>
-        </thead>
-        <tbody>
-          {#each list.data.groups as group (group.name)}
-            {@const members = membersOf(group, list.data.users)}
-            <tr>
-              <td class="min-w-40 font-medium break-words">
-                {group.name} <Managed table="groups" name={group.name} />
-                {#if group.owns}<span class="text-muted block text-xs font-normal">Owns {group.owns.join(", ")}</span>{/if}
-                {#if group.audits}<span class="text-muted block text-xs font-normal">Auditors</span>{/if}
-                {#if group.plans}<span class="text-muted block text-xs font-normal">Planners</span>{/if}
-              </td>
-              <td class="w-full">
-                {#if members.length === 0}
-                  <span class="text-faint">none</span>
-                {:else}
-                  <span class="sr-only">{plural(members.length, "member")}:</span>
-                  {members.slice(0, NAMES).map((user) => user.name).join(", ")}
-                  {#if members.length > NAMES}<span class="text-muted">and {members.length - NAMES} more</span>{/if}
-                {/if}
-              </td>
-              <td class="text-muted hidden md:table-cell">{group.claims.join(", ") || "–"}</td>
-              <td class="text-right whitespace-nowrap">
-                {#if session.may("admin")}
-                  <button type="button" class="btn btn-small" aria-label="Edit {group.name}" onclick={() => (editing = group)}>Edit</button>
-                  <button type="button" class="btn btn-small btn-danger" aria-label="Remove {group.name}" onclick={() => (removing = group.name)}>Remove</button>
-                {/if}
-              </td>
-            </tr>
-          {/each}
-        </tbody>
-      </table>
-    </div>
+    <Table label="Groups">
+      <thead>
+        <tr><th scope="col">Group</th><th scope="col">Members</th><th scope="col" class="hidden md:table-cell">Single sign-on groups</th><th scope="col"><span class="sr-only">Actions</span></th></tr>
+      </thead>
+      <tbody>
+        {#each list.data.groups as group (group.name)}
+          {@const members = membersOf(group, list.data.users)}
+          <tr>
+            <td class="min-w-40 font-medium break-words">
+              {group.name} <Managed table="groups" name={group.name} />
+              {#if group.owns}<span class="text-muted block text-xs font-normal">Owns {group.owns.join(", ")}</span>{/if}
+              {#if group.audits}<span class="text-muted block text-xs font-normal">Auditors</span>{/if}
+              {#if group.plans}<span class="text-muted block text-xs font-normal">Planners</span>{/if}
+            </td>
+            <td class="w-full">
+              {#if members.length === 0}
+                <span class="text-faint">none</span>
+              {:else}
+                <span class="sr-only">{plural(members.length, "member")}:</span>
+                {members.slice(0, NAMES).map((user) => user.name).join(", ")}
+                {#if members.length > NAMES}<span class="text-muted">and {members.length - NAMES} more</span>{/if}
+              {/if}
+            </td>
+            <td class="text-muted hidden md:table-cell">{group.claims.join(", ") || "–"}</td>
+            <td class="text-right whitespace-nowrap">
+              {#if session.may("admin")}
+                <button type="button" class="btn btn-small" aria-label="Edit {group.name}" onclick={() => (editing = group)}>Edit</button>
+                <button type="button" class="btn btn-small btn-danger" aria-label="Remove {group.name}" onclick={() => (removing = group.name)}>Remove</button>
+              {/if}
+            </td>
+          </tr>
+        {/each}
+      </tbody>
+    </Table>
   {/if}
 </section>
 
 {#if adding || editing}
   {@const taken = (list.data?.groups ?? []).map((group) => group.name)}
-  <GroupDialog group={editing} {taken} known={list.data?.users ?? []} onclose={() => ((adding = false), (editing = null))} onsaved={read} />
+  <GroupDialog group={editing} {taken} known={list.data?.users ?? []} onclose={() => ((adding = false), (editing = null))} onsaved={list.read} />
 {/if}
 {#if removing}
   {@const name = removing}
@@ -99,7 +87,7 @@
     onconfirm={async () => {
       await groups.remove(name);
       toasts.ok(`${name} removed`);
-      read();
+      list.read();
     }}
   >
     <Managed table="groups" {name} warns />

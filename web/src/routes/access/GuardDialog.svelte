@@ -6,10 +6,9 @@
   import { guards } from "$lib/guards/api";
   import { DATA, definitionOf, draftOf, type GuardKind, missingIn } from "$lib/guards/guards";
   import type { Guard, GuardAction, GuardPlace } from "$lib/types";
-  import Dialog from "../../components/Dialog.svelte";
+  import FormDialog from "../../components/FormDialog.svelte";
   import ListField from "../../components/ListField.svelte";
   import Managed from "../../components/Managed.svelte";
-  import Problem from "../../components/Problem.svelte";
   import WebhookFields from "./WebhookFields.svelte";
 
   let { guard, taken, known, onclose, onsaved }: { guard: Guard | null; taken: string[]; known: Known; onclose: () => void; onsaved: () => void } = $props();
@@ -31,92 +30,74 @@
   let draft = $state(draftOf(before ?? undefined));
   let knownTools = $state.raw<string[]>([]);
   let webhook = $state<WebhookFields>();
-  let saving = $state(false);
-  let error = $state.raw<Error | null>(null);
   const places = $derived(Object.entries(PLACES).filter(([place]) => draft.kind === "webhook" || place !== "approvals"));
 
   $effect(() => void toolsOfServers(draft.servers).then((found) => (knownTools = found)));
 
-  async function save(event: SubmitEvent) {
-    event.preventDefault();
-    saving = true;
-    error = null;
-    try {
-      const name = draft.name.trim();
-      if (!before && taken.includes(name)) throw new Error(`The guard ${name} already exists. Choose another name, or edit that guard.`);
-      const missing = missingIn(draft);
-      if (missing !== null) throw new Error(missing);
-      await webhook?.saveSecret(name);
-      await guards.put(name, definitionOf(draft));
-      onsaved();
-      onclose();
-    } catch (reason) {
-      error = reason as Error;
-    } finally {
-      saving = false;
-    }
+  async function save() {
+    const name = draft.name.trim();
+    if (!before && taken.includes(name)) throw new Error(`The guard ${name} already exists. Choose another name, or edit that guard.`);
+    const missing = missingIn(draft);
+    if (missing !== null) throw new Error(missing);
+    await webhook?.saveSecret(name);
+    await guards.put(name, definitionOf(draft));
+    onsaved();
+    onclose();
   }
 </script>
 
-<Dialog title={before ? `Edit ${before.name}` : "Add guard"} {onclose} wide>
-  <form id="{id}-form" class="space-y-5" onsubmit={save}>
-    <Managed table="guards" name={before?.name} warns />
-    <div class="grid gap-4 sm:grid-cols-2">
-      {#if !before}
-        <div>
-          <label class="label" for="{id}-name">Name</label>
-          <input id="{id}-name" class="field" required maxlength="63" pattern="[a-z0-9][a-z0-9._\-]*" title="Lower-case letters, digits, dots, underscores and hyphens" autocomplete="off" spellcheck="false" placeholder="privacy" bind:value={draft.name} />
-        </div>
-      {/if}
+<FormDialog title={before ? `Edit ${before.name}` : "Add guard"} {onclose} wide action={before ? "Save" : "Add"} onsubmit={save}>
+  <Managed table="guards" name={before?.name} warns />
+  <div class="grid gap-4 sm:grid-cols-2">
+    {#if !before}
       <div>
-        <label class="label" for="{id}-kind">Purpose</label>
-        <select id="{id}-kind" class="field" bind:value={draft.kind}>{#each Object.entries(KINDS) as [value, text] (value)}<option {value}>{text}</option>{/each}</select>
+        <label class="label" for="{id}-name">Name</label>
+        <input id="{id}-name" class="field" required maxlength="63" pattern="[a-z0-9][a-z0-9._\-]*" title="Lower-case letters, digits, dots, underscores and hyphens" autocomplete="off" spellcheck="false" placeholder="privacy" bind:value={draft.name} />
       </div>
-    </div>
-    {#if draft.kind === "find"}
-      <fieldset>
-        <legend class="label">Data to find</legend>
-        <div class="grid gap-2 sm:grid-cols-2">
-          {#each Object.entries(DATA) as [value, text] (value)}
-            <label class="flex items-start gap-2 text-sm"><input type="checkbox" class="mt-1" {value} bind:group={draft.find} /><span class="first-letter:uppercase">{text}</span></label>
-          {/each}
-        </div>
-      </fieldset>
-      <div>
-        <label class="label" for="{id}-action">Action</label>
-        <select id="{id}-action" class="field" bind:value={draft.action}>{#each Object.entries(ACTIONS) as [value, text] (value)}<option {value}>{text}</option>{/each}</select>
-      </div>
-    {:else if draft.kind === "webhook"}
-      <WebhookFields bind:this={webhook} bind:draft />
-    {:else if draft.kind === "large_results"}
-      <div>
-        <label class="label" for="{id}-bytes">Maximum result size (bytes)</label>
-        <input id="{id}-bytes" class="field tabular-nums" type="number" min="1024" step="1" required aria-describedby="{id}-bytes-hint" bind:value={draft.resultBytes} />
-        <p id="{id}-bytes-hint" class="hint">{draft.resultBytes ? `${size(draft.resultBytes)}. ` : ""}For larger results, the client receives the beginning of the text and a link to the full result.</p>
-      </div>
-    {:else}
-      <p class="text-muted text-sm leading-relaxed">Troupe accepts the current definitions of all tools. If a server later changes the description, schemas or annotations of a tool, Troupe blocks the tool until you accept the new definition.</p>
     {/if}
-    {#if draft.kind === "find" || draft.kind === "webhook"}
-      <fieldset>
-        <legend class="label">Data to check</legend>
-        <div class="flex flex-wrap gap-x-5 gap-y-2">
-          {#each places as [value, text] (value)}
-            <label class="flex items-center gap-2 text-sm"><input type="checkbox" {value} bind:group={draft.places} />{text}</label>
-          {/each}
-        </div>
-      </fieldset>
-    {/if}
-    <div class="grid items-start gap-4 sm:grid-cols-2">
-      <ListField label="Servers" bind:values={draft.servers} known={known.servers} placeholder="all servers" hint="An asterisk (*) matches any characters." />
-      {#if draft.kind !== "changed_tools"}
-        <ListField label="Tools" bind:values={draft.tools} known={knownTools} placeholder={draft.kind === "large_results" ? "all tools" : "all tools, resources and prompts"} />
-      {/if}
+    <div>
+      <label class="label" for="{id}-kind">Purpose</label>
+      <select id="{id}-kind" class="field" bind:value={draft.kind}>{#each Object.entries(KINDS) as [value, text] (value)}<option {value}>{text}</option>{/each}</select>
     </div>
-    {#if error}<Problem {error} />{/if}
-  </form>
-  {#snippet footer()}
-    <button type="button" class="btn" onclick={onclose}>Cancel</button>
-    <button type="submit" form="{id}-form" class="btn btn-primary" disabled={saving}>{saving ? "Saving …" : before ? "Save" : "Add"}</button>
-  {/snippet}
-</Dialog>
+  </div>
+  {#if draft.kind === "find"}
+    <fieldset>
+      <legend class="label">Data to find</legend>
+      <div class="grid gap-2 sm:grid-cols-2">
+        {#each Object.entries(DATA) as [value, text] (value)}
+          <label class="flex items-start gap-2 text-sm"><input type="checkbox" class="mt-1" {value} bind:group={draft.find} /><span class="first-letter:uppercase">{text}</span></label>
+        {/each}
+      </div>
+    </fieldset>
+    <div>
+      <label class="label" for="{id}-action">Action</label>
+      <select id="{id}-action" class="field" bind:value={draft.action}>{#each Object.entries(ACTIONS) as [value, text] (value)}<option {value}>{text}</option>{/each}</select>
+    </div>
+  {:else if draft.kind === "webhook"}
+    <WebhookFields bind:this={webhook} bind:draft />
+  {:else if draft.kind === "large_results"}
+    <div>
+      <label class="label" for="{id}-bytes">Maximum result size (bytes)</label>
+      <input id="{id}-bytes" class="field tabular-nums" type="number" min="1024" step="1" required aria-describedby="{id}-bytes-hint" bind:value={draft.resultBytes} />
+      <p id="{id}-bytes-hint" class="hint">{draft.resultBytes ? `${size(draft.resultBytes)}. ` : ""}For larger results, the client receives the beginning of the text and a link to the full result.</p>
+    </div>
+  {:else}
+    <p class="text-muted text-sm leading-relaxed">Troupe accepts the current definitions of all tools. If a server later changes the description, schemas or annotations of a tool, Troupe blocks the tool until you accept the new definition.</p>
+  {/if}
+  {#if draft.kind === "find" || draft.kind === "webhook"}
+    <fieldset>
+      <legend class="label">Data to check</legend>
+      <div class="flex flex-wrap gap-x-5 gap-y-2">
+        {#each places as [value, text] (value)}
+          <label class="flex items-center gap-2 text-sm"><input type="checkbox" {value} bind:group={draft.places} />{text}</label>
+        {/each}
+      </div>
+    </fieldset>
+  {/if}
+  <div class="grid items-start gap-4 sm:grid-cols-2">
+    <ListField label="Servers" bind:values={draft.servers} known={known.servers} placeholder="all servers" hint="An asterisk (*) matches any characters." />
+    {#if draft.kind !== "changed_tools"}
+      <ListField label="Tools" bind:values={draft.tools} known={knownTools} placeholder={draft.kind === "large_results" ? "all tools" : "all tools, resources and prompts"} />
+    {/if}
+  </div>
+</FormDialog>

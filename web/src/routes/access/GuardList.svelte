@@ -2,34 +2,30 @@
   import Plus from "@lucide/svelte/icons/plus";
   import ScanSearch from "@lucide/svelte/icons/scan-search";
   import { NOTHING_KNOWN, readKnown } from "$lib/access/known";
+  import { MARKED_IN_VIEW } from "$lib/access/marked";
   import { now } from "$lib/clock.svelte";
   import { ago } from "$lib/format";
   import { guards } from "$lib/guards/api";
   import { coverageText, guardText } from "$lib/guards/guards";
-  import { Resource } from "$lib/resource.svelte";
-  import { scrollable } from "$lib/scrollable";
+  import { polled } from "$lib/polled.svelte";
+  import { param } from "$lib/query";
   import { session } from "$lib/session.svelte";
   import type { Guard } from "$lib/types";
   import Confirm from "../../components/Confirm.svelte";
   import Empty from "../../components/Empty.svelte";
-  import Loading from "../../components/Loading.svelte";
   import Managed from "../../components/Managed.svelte";
-  import Problem from "../../components/Problem.svelte";
+  import Pending from "../../components/Pending.svelte";
+  import Table from "../../components/Table.svelte";
   import GuardDialog from "./GuardDialog.svelte";
   import ToolChangeList from "./ToolChangeList.svelte";
 
-  const list = new Resource<Guard[]>();
+  const list = polled(() => null, (signal) => guards.list({ signal }));
   let known = $state.raw(NOTHING_KNOWN);
   let adding = $state(false);
   let editing = $state.raw<Guard | null>(null);
   let removing = $state<string | null>(null);
 
-  read();
   void readKnown().then((found) => (known = found));
-
-  function read() {
-    void list.load((signal) => guards.list({ signal }));
-  }
 </script>
 
 <div class="space-y-4">
@@ -39,47 +35,42 @@
       <p class="text-muted text-xs">Guards check calls and results. They never allow a call that access rules deny.</p>
       {#if session.may("admin")}<button type="button" class="btn btn-primary ml-auto" onclick={() => (adding = true)}><Plus class="size-4" aria-hidden="true" />Add guard</button>{/if}
     </div>
-    {#if list.error && !list.data}
-      <div class="p-4"><Problem error={list.error} what="The guards could not be loaded" again={read} /></div>
-    {:else if !list.data}
-      <Loading label="Loading guards" />
+    {#if !list.data}
+      <Pending error={list.error} what="guards" again={list.read} />
     {:else if list.data.length === 0}
       <Empty title="No guards yet" icon={ScanSearch}>A guard can mask or refuse sensitive data, send calls to a webhook, replace large results with links, or block changed tools until you accept the changes.</Empty>
     {:else}
-      <div class="scroll-x" {@attach scrollable("Guards")}>
-        <table class="table">
-          <caption class="sr-only">Guards</caption>
-          <thead>
-            <tr>
-              <th scope="col">Guard</th>
-              <th scope="col" class="hidden md:table-cell">Applies to</th>
-              <th scope="col" class="num hidden lg:table-cell">Last changed</th>
-              <th scope="col"><span class="sr-only">Actions</span></th>
+      <Table label="Guards">
+        <thead>
+          <tr>
+            <th scope="col">Guard</th>
+            <th scope="col" class="hidden md:table-cell">Applies to</th>
+            <th scope="col" class="num hidden lg:table-cell">Last changed</th>
+            <th scope="col"><span class="sr-only">Actions</span></th>
+          </tr>
+        </thead>
+        <tbody>
+          {#each list.data as guard (guard.name)}
+            <tr {...guard.name === param("show") && MARKED_IN_VIEW}>
+              <td class="w-full min-w-32 md:w-1/2">
+                <span class="font-medium break-words">{guard.name}</span> <Managed table="guards" name={guard.name} />
+                <span class="text-muted block text-xs [overflow-wrap:anywhere]">{guardText(guard.definition)}</span>
+                <span class="text-muted block text-xs break-words md:hidden">{coverageText(guard.definition)}</span>
+              </td>
+              <td class="text-muted hidden break-words md:table-cell">{coverageText(guard.definition)}</td>
+              <td class="num text-muted hidden whitespace-nowrap lg:table-cell" title="Changed by {guard.updated_by}">{ago(guard.updated_at, now())}</td>
+              <td class="text-right">
+                <span class="inline-flex flex-wrap justify-end gap-1">
+                  {#if session.may("admin")}
+                    <button type="button" class="btn btn-small" aria-label="Edit {guard.name}" onclick={() => (editing = guard)}>Edit</button>
+                    <button type="button" class="btn btn-small btn-danger" aria-label="Remove {guard.name}" onclick={() => (removing = guard.name)}>Remove</button>
+                  {/if}
+                </span>
+              </td>
             </tr>
-          </thead>
-          <tbody>
-            {#each list.data as guard (guard.name)}
-              <tr>
-                <td class="w-full min-w-32 md:w-1/2">
-                  <span class="font-medium break-words">{guard.name}</span> <Managed table="guards" name={guard.name} />
-                  <span class="text-muted block text-xs [overflow-wrap:anywhere]">{guardText(guard.definition)}</span>
-                  <span class="text-muted block text-xs break-words md:hidden">{coverageText(guard.definition)}</span>
-                </td>
-                <td class="text-muted hidden break-words md:table-cell">{coverageText(guard.definition)}</td>
-                <td class="num text-muted hidden whitespace-nowrap lg:table-cell" title="Changed by {guard.updated_by}">{ago(guard.updated_at, now())}</td>
-                <td class="text-right">
-                  <span class="inline-flex flex-wrap justify-end gap-1">
-                    {#if session.may("admin")}
-                      <button type="button" class="btn btn-small" aria-label="Edit {guard.name}" onclick={() => (editing = guard)}>Edit</button>
-                      <button type="button" class="btn btn-small btn-danger" aria-label="Remove {guard.name}" onclick={() => (removing = guard.name)}>Remove</button>
-                    {/if}
-                  </span>
-                </td>
-              </tr>
-            {/each}
-          </tbody>
-        </table>
-      </div>
+          {/each}
+        </tbody>
+      </Table>
     {/if}
   </section>
   {#if session.may("admin")}<ToolChangeList guards={list.data ?? []} />{/if}
@@ -87,7 +78,7 @@
 
 {#if adding || editing}
   {@const taken = (list.data ?? []).map((guard) => guard.name)}
-  <GuardDialog guard={editing} {taken} {known} onclose={() => ((adding = false), (editing = null))} onsaved={read} />
+  <GuardDialog guard={editing} {taken} {known} onclose={() => ((adding = false), (editing = null))} onsaved={list.read} />
 {/if}
 {#if removing}
   {@const name = removing}
@@ -97,7 +88,7 @@
     onclose={() => (removing = null)}
     onconfirm={async () => {
       await guards.remove(name);
-      read();
+      list.read();
     }}
   >
     <Managed table="guards" {name} warns />

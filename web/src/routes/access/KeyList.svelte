@@ -1,31 +1,35 @@
 <script lang="ts">
   import KeyRound from "@lucide/svelte/icons/key-round";
   import Plus from "@lucide/svelte/icons/plus";
-  import { link } from "svelte-spa-router";
+  import { onMount } from "svelte";
   import { keys } from "$lib/access/api";
-  import { callsAddress } from "$lib/access/calls";
   import { scopeText } from "$lib/access/keys";
+  import { MARKED } from "$lib/access/marked";
   import { now } from "$lib/clock.svelte";
+  import { clientHref } from "$lib/console/addresses";
   import { ago, ahead, moment } from "$lib/format";
-  import { param } from "$lib/query";
+  import { addsFromAddress, param } from "$lib/query";
   import { Resource } from "$lib/resource.svelte";
-  import { scrollable } from "$lib/scrollable";
   import { session } from "$lib/session.svelte";
-  import type { KeyInfo } from "$lib/types";
+  import type { ClientSummary, KeyInfo } from "$lib/types";
   import { visibleText } from "$lib/visible-text";
   import Confirm from "../../components/Confirm.svelte";
   import Empty from "../../components/Empty.svelte";
-  import Loading from "../../components/Loading.svelte";
-  import Problem from "../../components/Problem.svelte";
+  import Pending from "../../components/Pending.svelte";
   import RowsFooter from "../../components/RowsFooter.svelte";
   import QuerySearch from "../../components/QuerySearch.svelte";
   import StatusBadge from "../../components/StatusBadge.svelte";
+  import Table from "../../components/Table.svelte";
   import NewKey from "./NewKey.svelte";
   import RotateKey from "./RotateKey.svelte";
   import { SHOWN } from "./tools-shown";
 
+  /** With a client, the list has only its keys. */
+  let { client, onchange }: { client?: ClientSummary; onchange?: () => void } = $props();
+
   const ROWS = 100;
   const list = new Resource<KeyInfo[]>();
+  const all = $derived(client?.keys ?? list.data);
   const search = $derived(param("search"));
   let rows = $state(ROWS);
   let creating = $state(false);
@@ -36,86 +40,85 @@
 
   const found = $derived.by(() => {
     const words = search.trim().toLowerCase();
-    return (list.data ?? []).filter((key) => `${key.name} ${key.user ?? ""} ${key.role} ${key.hint} ${key.grant?.client_name ?? ""} ${key.grant?.site ?? ""}`.toLowerCase().includes(words));
+    return (all ?? []).filter((key) => `${key.name} ${key.user ?? ""} ${key.role} ${key.hint} ${key.grant?.client_name ?? ""} ${key.grant?.site ?? ""}`.toLowerCase().includes(words));
   });
 
-  read();
+  onMount(() => void (client ?? read()));
 
   function read() {
-    void list.load((signal) => keys.list({ signal }));
+    if (onchange) onchange();
+    else void list.load((signal) => keys.list({ signal }));
   }
 </script>
 
-<div class="mb-4 flex flex-wrap items-center gap-3">
-  {#if list.data && list.data.length > 0}<QuerySearch label={hasAll ? "Search keys and owners" : "Search keys"} class="w-full sm:w-72" />{/if}
-  <button type="button" class="btn btn-primary ml-auto" onclick={() => (creating = true)}><Plus class="size-4" aria-hidden="true" />Create key</button>
-</div>
+{#snippet create(look: string)}<button type="button" class="btn {look} ml-auto" onclick={() => (creating = true)} {@attach addsFromAddress}><Plus class="size-4" aria-hidden="true" />Create key</button>{/snippet}
+{#if !client}
+  <div class="mb-4 flex flex-wrap items-center gap-3">
+    {#if all?.length}<QuerySearch label={hasAll ? "Search keys and owners" : "Search keys"} class="w-full sm:w-72" />{/if}
+    {@render create("btn-primary")}
+  </div>
+{/if}
 
 <section class="panel" aria-label="API keys" aria-busy={list.loading}>
-  {#if list.error && !list.data}
-    <div class="p-4"><Problem error={list.error} what="The keys could not be loaded" again={read} /></div>
-  {:else if !list.data}
-    <Loading label="Loading keys" />
+  {#if client}<div class="panel-head"><h2>API keys and connected clients</h2>{#if client.user && session.may("admin")}{@render create("btn-small")}{/if}</div>{/if}
+  {#if !all}
+    <Pending error={list.error} what="keys" again={read} />
   {:else if found.length === 0}
-    <Empty title={list.data.length > 0 ? "No matching keys" : "No keys yet"} icon={KeyRound}>{list.data.length > 0 ? "Try other search terms." : "A key connects an MCP client or a script to Troupe. Create a separate key for each client. Clients that sign in also appear here."}</Empty>
+    <Empty title={all.length > 0 ? "No matching keys" : "No keys yet"} icon={KeyRound}>{all.length > 0 ? "Try other search terms." : "A key connects an MCP client or a script to Troupe. Create a separate key for each client. Clients that sign in also appear here."}</Empty>
   {:else}
-    <div class="scroll-x" {@attach scrollable("API keys")}>
-      <table class="table">
-        <caption class="sr-only">Keys</caption>
-        <thead>
-          <tr>
-            <th scope="col">Name</th>
-            <th scope="col" class="hidden sm:table-cell">Owner</th>
-            <th scope="col" class="hidden sm:table-cell">Role</th>
-            <th scope="col" class="hidden md:table-cell">Restrictions</th>
-            <th scope="col" class="hidden xl:table-cell">Tools shown</th>
-            <th scope="col" class="hidden xl:table-cell">Key prefix</th>
-            <th scope="col">Expires</th>
-            <th scope="col" class="hidden xl:table-cell">Created by</th>
-            <th scope="col" class="num hidden lg:table-cell">Last used</th>
-            <th scope="col"><span class="sr-only">Actions</span></th>
+    <Table label="API keys" caption="Keys">
+      <thead>
+        <tr>
+          <th scope="col">Name</th>
+          <th scope="col" class="hidden sm:table-cell">Owner</th>
+          <th scope="col" class="hidden sm:table-cell">Role</th>
+          <th scope="col" class="hidden md:table-cell">Restrictions</th>
+          <th scope="col" class="hidden xl:table-cell">Tools shown</th>
+          <th scope="col" class="hidden xl:table-cell">Key prefix</th>
+          <th scope="col">Expires</th>
+          <th scope="col" class="hidden xl:table-cell">Created by</th>
+          <th scope="col" class="num hidden lg:table-cell">Last used</th>
+          <th scope="col"><span class="sr-only">Actions</span></th>
+        </tr>
+      </thead>
+      <tbody>
+        {#each found.slice(0, rows) as key (key.id)}
+          {@const isExpired = key.expires_at !== undefined && Date.parse(key.expires_at) <= now()}
+          <tr {...key.name === client?.key && MARKED}>
+            <td class="max-w-64 min-w-28 break-words">
+              {#if hasAll}<a class="link font-medium" href={clientHref(`key:${key.name}`)}>{key.name}</a>{:else}<span class="font-medium">{key.name}</span>{/if}
+              {#if key.grant}
+                <span class="text-muted block text-xs">Connected client <bdi>{visibleText(key.grant.client_name)}</bdi> from {key.grant.site}, at {key.grant.address}</span>
+                <span class="text-muted block text-xs lg:hidden">Last used: {ago(key.last_used_at, now())}</span>
+              {/if}
+              <span class="text-muted block text-xs sm:hidden">{[key.user, key.role].filter(Boolean).join(", ")}</span>
+              {#if key.scope}<span class="text-muted block text-xs md:hidden">{scopeText(key.scope)}</span>{/if}
+            </td>
+            <td class="hidden break-words sm:table-cell">{key.user ?? "–"}{key.is_user_deactivated ? " (deactivated)" : ""}</td>
+            <td class="hidden sm:table-cell"><span class="chip">{key.role}</span></td>
+            <td class="text-muted hidden max-w-72 break-words md:table-cell">{scopeText(key.scope)}</td>
+            <td class="text-muted hidden xl:table-cell" title={SHOWN[key.tools].text}>{SHOWN[key.tools].short}</td>
+            <td class="text-muted hidden font-mono text-xs xl:table-cell">{key.grant ? "–" : key.hint}</td>
+            <td class="text-muted whitespace-nowrap" title={key.expires_at && moment(key.expires_at)}>
+              {#if isExpired}<StatusBadge status="expired" />{:else}{key.expires_at ? ahead(key.expires_at, now()) : key.grant ? "when unused" : "never"}{/if}
+            </td>
+            <td class="text-muted hidden xl:table-cell">{key.created_by}</td>
+            <td class="num text-muted hidden whitespace-nowrap lg:table-cell">{ago(key.last_used_at, now())}</td>
+            <td class="text-right whitespace-nowrap">
+              {#if session.may("admin") || !hasAll || key.user === session.me?.user}
+                {#if !key.grant}<button type="button" class="btn btn-small" aria-label="Rotate {key.name}" onclick={() => (rotating = key)}>Rotate</button>{/if}
+                <button type="button" class="btn btn-small btn-danger" aria-label="Revoke {key.name}" onclick={() => (revoking = key)}>Revoke</button>
+              {/if}
+            </td>
           </tr>
-        </thead>
-        <tbody>
-          {#each found.slice(0, rows) as key (key.id)}
-            {@const isExpired = key.expires_at !== undefined && Date.parse(key.expires_at) <= now()}
-            <tr>
-              <td class="max-w-64 min-w-28 break-words">
-                <span class="font-medium">{key.name}</span>
-                {#if key.grant}
-                  <span class="text-muted block text-xs">Connected client <bdi>{visibleText(key.grant.client_name)}</bdi> from {key.grant.site}, at {key.grant.address}</span>
-                  <span class="text-muted block text-xs lg:hidden">Last used: {ago(key.last_used_at, now())}</span>
-                {/if}
-                <span class="text-muted block text-xs sm:hidden">{[key.user, key.role].filter(Boolean).join(", ")}</span>
-                {#if key.scope}<span class="text-muted block text-xs md:hidden">{scopeText(key.scope)}</span>{/if}
-              </td>
-              <td class="hidden break-words sm:table-cell">{key.user ?? "–"}{key.is_user_deactivated ? " (deactivated)" : ""}</td>
-              <td class="hidden sm:table-cell"><span class="chip">{key.role}</span></td>
-              <td class="text-muted hidden max-w-72 break-words md:table-cell">{scopeText(key.scope)}</td>
-              <td class="text-muted hidden xl:table-cell" title={SHOWN[key.tools].text}>{SHOWN[key.tools].short}</td>
-              <td class="text-muted hidden font-mono text-xs xl:table-cell">{key.grant ? "–" : key.hint}</td>
-              <td class="text-muted whitespace-nowrap" title={key.expires_at && moment(key.expires_at)}>
-                {#if isExpired}<StatusBadge status="expired" />{:else}{key.expires_at ? ahead(key.expires_at, now()) : key.grant ? "when unused" : "never"}{/if}
-              </td>
-              <td class="text-muted hidden xl:table-cell">{key.created_by}</td>
-              <td class="num text-muted hidden whitespace-nowrap lg:table-cell">{ago(key.last_used_at, now())}</td>
-              <td class="text-right whitespace-nowrap">
-                {#if hasAll}<a class="btn btn-small hidden sm:inline-flex" href={callsAddress({ caller: key.name })} use:link aria-label="Call records of {key.name}">Call records</a>{/if}
-                {#if session.may("admin") || !hasAll || key.user === session.me?.user}
-                  {#if !key.grant}<button type="button" class="btn btn-small" aria-label="Rotate {key.name}" onclick={() => (rotating = key)}>Rotate</button>{/if}
-                  <button type="button" class="btn btn-small btn-danger" aria-label="Revoke {key.name}" onclick={() => (revoking = key)}>Revoke</button>
-                {/if}
-              </td>
-            </tr>
-          {/each}
-        </tbody>
-      </table>
-    </div>
+        {/each}
+      </tbody>
+    </Table>
     <RowsFooter bind:shown={rows} step={ROWS} total={found.length} one="key" />
   {/if}
 </section>
 
-{#if creating}<NewKey onclose={() => (creating = false)} oncreated={read} />{/if}
+{#if creating}<NewKey owner={client?.user ?? ""} onclose={() => (creating = false)} oncreated={read} />{/if}
 {#if rotating}
   <RotateKey
     key={rotating}

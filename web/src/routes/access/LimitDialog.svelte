@@ -7,9 +7,8 @@
   import { modelChoices, readModelChoices } from "$lib/chat/models";
   import { param } from "$lib/query";
   import type { LimitPeriod, LimitShare, ListedLimit } from "$lib/types";
-  import Dialog from "../../components/Dialog.svelte";
+  import FormDialog from "../../components/FormDialog.svelte";
   import Managed from "../../components/Managed.svelte";
-  import Problem from "../../components/Problem.svelte";
   import PriceFields from "./PriceFields.svelte";
 
   let { limit, taken, known, onclose, onsaved }: { limit: ListedLimit | null; taken: string[]; known: Known; onclose: () => void; onsaved: () => void } = $props();
@@ -30,8 +29,6 @@
   const id = $props.id();
   const before = untrack(() => limit);
   let draft = $state(before ? draftOf(before) : { ...draftOf(), key: param("key"), server: param("server") });
-  let saving = $state(false);
-  let error = $state.raw<Error | null>(null);
 
   const conditions = $derived([
     { name: "user", text: "User", names: known.users },
@@ -46,85 +43,69 @@
     if (draft.kind === "cost" && draft.prices.length === 0) draft.prices = [newPrice()];
   }
 
-  async function save(event: SubmitEvent) {
-    event.preventDefault();
-    saving = true;
-    error = null;
-    try {
-      const name = draft.name.trim();
-      if (!before && taken.includes(name)) throw new Error(`The limit ${name} already exists. Choose another name, or edit that limit.`);
-      await limits.put(name, definitionOf(draft));
-      onsaved();
-      onclose();
-    } catch (reason) {
-      error = reason as Error;
-    } finally {
-      saving = false;
-    }
+  async function save() {
+    const name = draft.name.trim();
+    if (!before && taken.includes(name)) throw new Error(`The limit ${name} already exists. Choose another name, or edit that limit.`);
+    await limits.put(name, definitionOf(draft));
+    onsaved();
+    onclose();
   }
 </script>
 
-<Dialog title={before ? `Edit ${before.name}` : "Add limit"} {onclose} wide>
-  <form id="{id}-form" class="space-y-5" onsubmit={save}>
-    <Managed table="limits" name={before?.name} warns />
-    {#if !before}
+<FormDialog title={before ? `Edit ${before.name}` : "Add limit"} {onclose} wide action={before ? "Save" : "Add"} onsubmit={save}>
+  <Managed table="limits" name={before?.name} warns />
+  {#if !before}
+    <div>
+      <label class="label" for="{id}-name">Name</label>
+      <input id="{id}-name" class="field" required maxlength="63" pattern="[a-z0-9][a-z0-9._\-]*" title="Lower-case letters, digits, dots, underscores and hyphens" autocomplete="off" spellcheck="false" placeholder="fair-use" bind:value={draft.name} />
+    </div>
+  {/if}
+  <div class="grid gap-4 sm:grid-cols-3">
+    <div>
+      <label class="label" for="{id}-kind">Limit type</label>
+      <select id="{id}-kind" class="field" bind:value={draft.kind} onchange={kindChosen}>{#each Object.entries(KINDS) as [value, { text }] (value)}<option {value}>{text}</option>{/each}</select>
+    </div>
+    <div>
+      <label class="label" for="{id}-amount">{KINDS[draft.kind].amount}</label>
+      {#if draft.kind === "cost" || draft.kind === "model_cost"}
+        <input id="{id}-amount" class="field tabular-nums" type="number" min="0" step="any" required bind:value={draft.amount} />
+      {:else}
+        <input id="{id}-amount" class="field tabular-nums" type="number" min="1" step="1" required bind:value={draft.amount} />
+      {/if}
+    </div>
+    {#if draft.kind !== "calls_at_once"}
       <div>
-        <label class="label" for="{id}-name">Name</label>
-        <input id="{id}-name" class="field" required maxlength="63" pattern="[a-z0-9][a-z0-9._\-]*" title="Lower-case letters, digits, dots, underscores and hyphens" autocomplete="off" spellcheck="false" placeholder="fair-use" bind:value={draft.name} />
+        <label class="label" for="{id}-per">Period</label>
+        <select id="{id}-per" class="field" bind:value={draft.per}>{#each PERIODS as period (period)}<option value={period}>{period}</option>{/each}</select>
       </div>
     {/if}
-    <div class="grid gap-4 sm:grid-cols-3">
-      <div>
-        <label class="label" for="{id}-kind">Limit type</label>
-        <select id="{id}-kind" class="field" bind:value={draft.kind} onchange={kindChosen}>{#each Object.entries(KINDS) as [value, { text }] (value)}<option {value}>{text}</option>{/each}</select>
-      </div>
-      <div>
-        <label class="label" for="{id}-amount">{KINDS[draft.kind].amount}</label>
-        {#if draft.kind === "cost" || draft.kind === "model_cost"}
-          <input id="{id}-amount" class="field tabular-nums" type="number" min="0" step="any" required bind:value={draft.amount} />
-        {:else}
-          <input id="{id}-amount" class="field tabular-nums" type="number" min="1" step="1" required bind:value={draft.amount} />
-        {/if}
-      </div>
-      {#if draft.kind !== "calls_at_once"}
+  </div>
+  {#if draft.kind === "cost"}<PriceFields bind:prices={draft.prices} />{/if}
+  <div>
+    <label class="label" for="{id}-each">Sharing</label>
+    <select id="{id}-each" class="field" bind:value={draft.each}>{#each Object.entries(SHARES) as [value, text] (value)}<option {value}>{text}</option>{/each}</select>
+  </div>
+  <fieldset aria-describedby="{id}-conditions-hint">
+    <legend class="label">Applies to</legend>
+    <p id="{id}-conditions-hint" class="text-muted mb-3 text-xs">The limit applies to calls that match all of these fields. An empty field matches every call.</p>
+    <div class="grid gap-4 sm:grid-cols-2">
+      {#each conditions as { name, text, names } (name)}
         <div>
-          <label class="label" for="{id}-per">Period</label>
-          <select id="{id}-per" class="field" bind:value={draft.per}>{#each PERIODS as period (period)}<option value={period}>{period}</option>{/each}</select>
+          <label class="label" for="{id}-{name}">{text}</label>
+          <input id="{id}-{name}" class="field" list="{id}-{name}-names" autocomplete="off" spellcheck="false" bind:value={draft[name]} />
+          <datalist id="{id}-{name}-names">{#each names as choice (choice)}<option value={choice}></option>{/each}</datalist>
+        </div>
+      {/each}
+      {#if !isForModels(draft.kind)}
+        <div>
+          <label class="label" for="{id}-tool">Tool</label>
+          <input id="{id}-tool" class="field" autocomplete="off" spellcheck="false" placeholder="delete_*" bind:value={draft.tool} />
         </div>
       {/if}
     </div>
-    {#if draft.kind === "cost"}<PriceFields bind:prices={draft.prices} />{/if}
-    <div>
-      <label class="label" for="{id}-each">Sharing</label>
-      <select id="{id}-each" class="field" bind:value={draft.each}>{#each Object.entries(SHARES) as [value, text] (value)}<option {value}>{text}</option>{/each}</select>
-    </div>
-    <fieldset aria-describedby="{id}-conditions-hint">
-      <legend class="label">Applies to</legend>
-      <p id="{id}-conditions-hint" class="text-muted mb-3 text-xs">The limit applies to calls that match all of these fields. An empty field matches every call.</p>
-      <div class="grid gap-4 sm:grid-cols-2">
-        {#each conditions as { name, text, names } (name)}
-          <div>
-            <label class="label" for="{id}-{name}">{text}</label>
-            <input id="{id}-{name}" class="field" list="{id}-{name}-names" autocomplete="off" spellcheck="false" bind:value={draft[name]} />
-            <datalist id="{id}-{name}-names">{#each names as choice (choice)}<option value={choice}></option>{/each}</datalist>
-          </div>
-        {/each}
-        {#if !isForModels(draft.kind)}
-          <div>
-            <label class="label" for="{id}-tool">Tool</label>
-            <input id="{id}-tool" class="field" autocomplete="off" spellcheck="false" placeholder="delete_*" bind:value={draft.tool} />
-          </div>
-        {/if}
-      </div>
-    </fieldset>
-    <label class="flex items-start gap-2 text-sm">
-      <input type="checkbox" class="mt-1" bind:checked={draft.allowWhenUnavailable} />
-      <span>Allow calls when the limit cannot be checked because a majority of the nodes is unreachable</span>
-    </label>
-    {#if error}<Problem {error} />{/if}
-  </form>
-  {#snippet footer()}
-    <button type="button" class="btn" onclick={onclose}>Cancel</button>
-    <button type="submit" form="{id}-form" class="btn btn-primary" disabled={saving}>{saving ? "Saving …" : before ? "Save" : "Add"}</button>
-  {/snippet}
-</Dialog>
+  </fieldset>
+  <label class="flex items-start gap-2 text-sm">
+    <input type="checkbox" class="mt-1" bind:checked={draft.allowWhenUnavailable} />
+    <span>Allow calls when the limit cannot be checked because a majority of the nodes is unreachable</span>
+  </label>
+</FormDialog>

@@ -4,40 +4,41 @@
   import { limits } from "$lib/access/api";
   import { NOTHING_KNOWN, readKnown } from "$lib/access/known";
   import { amountOf, conditionsText, limitText, usageText } from "$lib/access/limits";
+  import { MARKED_IN_VIEW } from "$lib/access/marked";
   import { now } from "$lib/clock.svelte";
+  import { clientHref } from "$lib/console/addresses";
   import { ago } from "$lib/format";
-  import { poll } from "$lib/poll";
-  import { param } from "$lib/query";
-  import { Resource } from "$lib/resource.svelte";
-  import { scrollable } from "$lib/scrollable";
+  import { polled } from "$lib/polled.svelte";
+  import { param, setParams } from "$lib/query";
   import { session } from "$lib/session.svelte";
   import type { ListedLimit } from "$lib/types";
   import Confirm from "../../components/Confirm.svelte";
   import Empty from "../../components/Empty.svelte";
-  import Loading from "../../components/Loading.svelte";
   import Managed from "../../components/Managed.svelte";
-  import Problem from "../../components/Problem.svelte";
+  import Pending from "../../components/Pending.svelte";
+  import Table from "../../components/Table.svelte";
   import LimitDialog from "./LimitDialog.svelte";
-  import LimitUsageList from "./LimitUsageList.svelte";
 
-  const REFRESH_MS = 5_000;
   /** From this part on, the bar warns. */
   const NEARLY_USED = 0.8;
-  const list = new Resource<ListedLimit[]>();
+  const list = polled(5_000, (signal) => limits.list({ signal }));
   let known = $state.raw(NOTHING_KNOWN);
-  let user = $state("");
   let adding = $state(param("key") !== "");
   let editing = $state.raw<ListedLimit | null>(null);
   let removing = $state<string | null>(null);
 
-  $effect(() => {
-    read();
-    return poll(REFRESH_MS, read, list);
-  });
   void readKnown().then((found) => (known = found));
+  // A link can open the dialog of a limit, once.
+  $effect(() => {
+    if (!param("edit") || !list.data || !session.may("admin")) return;
+    editing = list.data.find(({ name }) => name === param("show")) ?? null;
+    setParams({ edit: "" });
+  });
 
-  function read() {
-    void list.load((signal) => limits.list({ signal }));
+  /** The client with the highest usage, or the only one to which the limit applies. */
+  function clientOf({ definition, usage }: ListedLimit): string | undefined {
+    const key = definition.each === "key" ? usage?.subject : definition.key;
+    return key && !key.includes(":") ? `key:${key}` : (usage?.subject ?? definition.user);
   }
   function usedPart({ definition, usage }: ListedLimit): number {
     return Math.min(1, (usage?.amount ?? 0) / (amountOf(definition) ?? 1));
@@ -50,77 +51,60 @@
     <p class="text-muted text-xs">Troupe refuses a call that exceeds any of these limits.</p>
     {#if session.may("admin")}<button type="button" class="btn btn-primary ml-auto" onclick={() => (adding = true)}><Plus class="size-4" aria-hidden="true" />Add limit</button>{/if}
   </div>
-  {#if list.error && !list.data}
-    <div class="p-4"><Problem error={list.error} what="The limits could not be loaded" again={read} /></div>
-  {:else if !list.data}
-    <Loading label="Loading limits" />
+  {#if !list.data}
+    <Pending error={list.error} what="limits" again={list.read} />
   {:else if list.data.length === 0}
     <Empty title="No limits yet" icon={Gauge}>A limit restricts the number, concurrency or cost of tool calls, or the tokens or cost of language models. A limit can apply to all calls, or only to those of a user, group, key, server or tool.</Empty>
   {:else}
-    <div class="scroll-x" {@attach scrollable("Limits")}>
-      <table class="table">
-        <caption class="sr-only">Limits</caption>
-        <thead>
-          <tr>
-            <th scope="col">Limit</th>
-            <th scope="col" class="hidden md:table-cell">Applies to</th>
-            <th scope="col">Current usage</th>
-            <th scope="col" class="num hidden lg:table-cell">Last changed</th>
-            <th scope="col"><span class="sr-only">Actions</span></th>
-          </tr>
-        </thead>
-        <tbody>
-          {#each list.data as limit (limit.name)}
-            {@const usage = usageText(limit)}
-            {@const part = usedPart(limit)}
-            <tr>
-              <td class="min-w-32 break-words">
-                <span class="font-medium">{limit.name}</span> <Managed table="limits" name={limit.name} />
-                <span class="text-muted block text-xs">{limitText(limit.definition)}</span>
-                <span class="text-muted block text-xs md:hidden">{conditionsText(limit.definition)}</span>
-              </td>
-              <td class="text-muted hidden break-words md:table-cell">{conditionsText(limit.definition)}</td>
-              <td class="min-w-24">
-                {#if usage}
-                  <span class="block text-xs break-words tabular-nums">{usage}</span>
-                  <span class="bg-line mt-1 block h-1.5 max-w-40 overflow-hidden rounded-full" aria-hidden="true">
-                    <span class={["block h-full rounded-full", part >= 1 ? "bg-bad" : part >= NEARLY_USED ? "bg-warn" : "bg-accent"]} style:width="{part * 100}%"></span>
-                  </span>
-                {:else}<span class="text-faint">–</span>{/if}
-              </td>
-              <td class="num text-muted hidden whitespace-nowrap lg:table-cell" title="Changed by {limit.updated_by}">{ago(limit.updated_at, now())}</td>
-              <td class="text-right">
-                <span class="inline-flex flex-wrap justify-end gap-1">
-                  {#if session.may("admin")}
-                    <button type="button" class="btn btn-small" aria-label="Edit {limit.name}" onclick={() => (editing = limit)}>Edit</button>
-                    <button type="button" class="btn btn-small btn-danger" aria-label="Remove {limit.name}" onclick={() => (removing = limit.name)}>Remove</button>
-                  {/if}
+    <Table label="Limits">
+      <thead>
+        <tr>
+          <th scope="col">Limit</th>
+          <th scope="col" class="hidden md:table-cell">Applies to</th>
+          <th scope="col">Current usage</th>
+          <th scope="col" class="num hidden lg:table-cell">Last changed</th>
+          <th scope="col"><span class="sr-only">Actions</span></th>
+        </tr>
+      </thead>
+      <tbody>
+        {#each list.data as limit (limit.name)}
+          {@const usage = usageText(limit)}
+          {@const part = usedPart(limit)}
+          {@const client = clientOf(limit)}
+          <tr {...limit.name === param("show") && MARKED_IN_VIEW}>
+            <td class="min-w-32 break-words">
+              <span class="font-medium">{limit.name}</span> <Managed table="limits" name={limit.name} />
+              <span class="text-muted block text-xs">{limitText(limit.definition)}</span>
+              <span class="text-muted block text-xs md:hidden">{conditionsText(limit.definition)}</span>
+            </td>
+            <td class="text-muted hidden break-words md:table-cell">{conditionsText(limit.definition)}</td>
+            <td class="min-w-24">
+              {#if usage}
+                <span class="block text-xs break-words tabular-nums">{#if client}<a class="link" href={clientHref(client)}>{usage}</a>{:else}{usage}{/if}</span>
+                <span class="bg-line mt-1 block h-1.5 max-w-40 overflow-hidden rounded-full" aria-hidden="true">
+                  <span class={["block h-full rounded-full", part >= 1 ? "bg-bad" : part >= NEARLY_USED ? "bg-warn" : "bg-accent"]} style:width="{part * 100}%"></span>
                 </span>
-              </td>
-            </tr>
-          {/each}
-        </tbody>
-      </table>
-    </div>
+              {:else}<span class="text-faint">–</span>{/if}
+            </td>
+            <td class="num text-muted hidden whitespace-nowrap lg:table-cell" title="Changed by {limit.updated_by}">{ago(limit.updated_at, now())}</td>
+            <td class="text-right">
+              <span class="inline-flex flex-wrap justify-end gap-1">
+                {#if session.may("admin")}
+                  <button type="button" class="btn btn-small" aria-label="Edit {limit.name}" onclick={() => (editing = limit)}>Edit</button>
+                  <button type="button" class="btn btn-small btn-danger" aria-label="Remove {limit.name}" onclick={() => (removing = limit.name)}>Remove</button>
+                {/if}
+              </span>
+            </td>
+          </tr>
+        {/each}
+      </tbody>
+    </Table>
   {/if}
 </section>
 
-{#if list.data?.length && known.users.length > 0}
-  <section class="panel mt-4" aria-label="Usage by user">
-    <div class="panel-head">
-      <h2>Usage by user</h2>
-      <select class="field ml-auto w-auto max-w-48" aria-label="Show the usage of" bind:value={user}>
-        <option value="">Choose a user</option>
-        {#each known.users as name (name)}<option value={name}>{name}</option>{/each}
-      </select>
-    </div>
-    {#key user}{#if user !== ""}<LimitUsageList {user} />{/if}{/key}
-  </section>
-{/if}
-
 {#if adding || editing}
   {@const taken = (list.data ?? []).map((limit) => limit.name)}
-  <LimitDialog limit={editing} {taken} {known} onclose={() => ((adding = false), (editing = null))} onsaved={read} />
+  <LimitDialog limit={editing} {taken} {known} onclose={() => ((adding = false), (editing = null))} onsaved={list.read} />
 {/if}
 {#if removing}
   {@const name = removing}
@@ -130,7 +114,7 @@
     onclose={() => (removing = null)}
     onconfirm={async () => {
       await limits.remove(name);
-      read();
+      list.read();
     }}
   >
     <Managed table="limits" {name} warns />

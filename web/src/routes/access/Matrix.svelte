@@ -1,42 +1,48 @@
 <script lang="ts">
-  // What the access rules add up to: for each group, or for the user or key in the address.
-  import { link, push, router } from "svelte-spa-router";
+  // What the access rules add up to: for each group, or for one user or key.
+  import { link, push } from "svelte-spa-router";
   import { accessRules } from "$lib/access/api";
   import { NOTHING_KNOWN, readKnown } from "$lib/access/known";
   import { callerNames } from "$lib/access/names";
+  import { coverageText } from "$lib/access/rules";
   import { withQuery } from "$lib/api";
-  import { Resource } from "$lib/resource.svelte";
-  import { scrollable } from "$lib/scrollable";
-  import type { AccessMatrix } from "$lib/types";
+  import { clientHref } from "$lib/console/addresses";
+  import { serverLinks } from "$lib/console/server-links.svelte";
+  import { polled } from "$lib/polled.svelte";
+  import { param } from "$lib/query";
+  import { session } from "$lib/session.svelte";
   import Loading from "../../components/Loading.svelte";
   import Problem from "../../components/Problem.svelte";
+  import Table from "../../components/Table.svelte";
+
+  /** The caller, on a page that is about one. */
+  let { of }: { of?: string } = $props();
 
   const CELLS_MAX = 4_000;
   const COLUMNS_MAX = 40;
   const id = $props.id();
-  const matrix = new Resource<AccessMatrix>();
-  const caller = $derived(new URLSearchParams(router.querystring).get("caller") ?? undefined);
+  const caller = $derived(of ?? (param("caller") || undefined));
+  // Before the next read: a caller must not appear with the rights of the previous one.
+  $effect(() => {
+    caller;
+    matrix.clear();
+  });
+  const matrix = polled(() => null, (signal) => accessRules.matrix(caller, { signal }));
+  const rules = polled(() => null, async (signal) => new Map((await accessRules.list({ signal })).map((rule) => [rule.id, rule])));
+  const hrefOf = serverLinks();
   let typed = $derived(caller ?? "");
   let serverSearch = $state("");
   let groupSearch = $state("");
   let known = $state.raw(NOTHING_KNOWN);
   const has = (text: string, search: string) => text.toLowerCase().includes(search.trim().toLowerCase());
   const nameOf = (caller: string) => (caller === "everyone" ? "No group" : caller.replace(/^group:/, ""));
-  const callers = $derived((matrix.data?.rows ?? []).filter((row) => caller !== undefined || has(nameOf(row.caller), groupSearch)));
+  const callers = $derived((matrix.data?.rows ?? []).map((row, at) => ({ ...row, rules: matrix.data?.rules[at] ?? [] })).filter((row) => caller !== undefined || has(nameOf(row.caller), groupSearch)));
   const servers = $derived((matrix.data?.servers ?? []).map((name, index) => ({ name, index })).filter(({ name }) => has(name, serverSearch)));
   const columns = $derived(callers.slice(0, COLUMNS_MAX));
   const rows = $derived(servers.slice(0, CELLS_MAX / Math.max(columns.length, 1)));
 
-  void readKnown().then((found) => (known = found));
-  $effect(() => {
-    caller;
-    matrix.clear();
-    read();
-  });
+  $effect(() => void (of ?? readKnown().then((found) => (known = found))));
 
-  function read() {
-    void matrix.load((signal) => accessRules.matrix(caller, { signal }));
-  }
   function show(event: SubmitEvent) {
     event.preventDefault();
     void push(withQuery("/access/matrix", { caller: typed.trim() || undefined }));
@@ -48,11 +54,11 @@
     <h2>{caller === undefined ? "Who may use what" : `What ${caller} may use`}</h2>
     {#if caller === undefined}
       <p class="text-muted text-xs">Each column is a user who is in this group only. Rules for single users, keys and roles can add exceptions.</p>
-    {:else}
+    {:else if !of}
       <a class="link text-xs" href="/access/matrix" use:link>Show all groups</a>
     {/if}
   </div>
-  <div class="flex flex-wrap items-end gap-3 p-4">
+  <div class="flex flex-wrap items-end gap-3 p-4" hidden={of !== undefined}>
     <div class="grow basis-40 sm:grow-0"><label class="label" for="{id}-servers">Servers</label><input id="{id}-servers" class="field" type="search" placeholder="all" bind:value={serverSearch} /></div>
     {#if caller === undefined}
       <div class="grow basis-40 sm:grow-0"><label class="label" for="{id}-groups">Groups</label><input id="{id}-groups" class="field" type="search" placeholder="all" bind:value={groupSearch} /></div>
@@ -67,7 +73,7 @@
     </form>
   </div>
   {#if matrix.error}
-    <div class="p-4"><Problem error={matrix.error} what="The rights could not be loaded" again={read} /></div>
+    <div class="p-4"><Problem error={matrix.error} what="The rights could not be loaded" again={matrix.read} /></div>
   {:else if !matrix.data}
     <Loading label="Loading rights" />
   {:else}
@@ -75,24 +81,28 @@
     {#if columns.length < callers.length || rows.length < servers.length}
       <p class="text-muted px-4 pb-3 text-sm">The table shows {rows.length} of {servers.length} servers and {columns.length} of {callers.length} groups. Search for the others.</p>
     {/if}
-    <div class="scroll-x" {@attach scrollable("Rights")}>
-      <table class="table">
-        <caption class="sr-only">Permitted calls by server and caller</caption>
-        <thead>
-          <tr><th scope="col">Server</th>{#each columns as column (column.caller)}<th scope="col">{nameOf(column.caller)}</th>{/each}</tr>
-        </thead>
-        <tbody>
-          {#each rows as { name, index } (name)}
-            <tr>
-              <td role="rowheader" class="bg-surface sticky left-0 font-medium">{name}</td>
-              {#each columns as column (column.caller)}
-                {@const calls = column.calls[index]}
-                <td class={calls === "all" ? "bg-ok-soft text-ok" : calls ? "bg-warn-soft min-w-40 text-xs" : "text-muted"}>{calls || "none"}</td>
-              {/each}
-            </tr>
-          {/each}
-        </tbody>
-      </table>
-    </div>
+    <Table label="Rights" caption="Permitted calls by server and caller">
+      <thead>
+        <tr><th scope="col">Server</th>{#each columns as column (column.caller)}<th scope="col">{#if caller && !of && session.readsRecords}<a class="link" href={clientHref(column.caller)}>{column.caller}</a>{:else}{nameOf(column.caller)}{/if}</th>{/each}{#if caller}<th scope="col">Rules</th>{/if}</tr>
+      </thead>
+      <tbody>
+        {#each rows as { name, index } (name)}
+          {@const href = name.startsWith("virtual/") ? session.may("admin") && `#/registry/${name}` : hrefOf(name)}
+          <tr>
+            <td role="rowheader" class="bg-surface sticky left-0 font-medium">{#if href}<a class="link" {href}>{name}</a>{:else}{name}{/if}</td>
+            {#each columns as column (column.caller)}
+              {@const calls = column.calls[index]}
+              {@const deciding = (column.rules[index] ?? []).flatMap((id) => rules.data?.get(id) ?? [])}
+              <td class={calls === "all" ? "bg-ok-soft text-ok" : calls ? "bg-warn-soft min-w-40 text-xs" : "text-muted"}>
+                {#if deciding[0] && !caller}<a class="underline" href="#/access/rules?show={deciding[0].id}">{calls || "none"}</a>{:else}{calls || "none"}{/if}
+              </td>
+              {#if caller}
+                <td class="min-w-48 text-xs">{#each deciding as rule (rule.id)}<a class="link block w-fit py-1" href="#/access/rules?show={rule.id}">{rule.effect} {rule.callers.join(", ")} at {coverageText(rule)}</a>{:else}–{/each}</td>
+              {/if}
+            {/each}
+          </tr>
+        {/each}
+      </tbody>
+    </Table>
   {/if}
 </section>

@@ -13,10 +13,10 @@
   import { ROLES } from "./roles";
   import { SHOWN } from "./tools-shown";
 
-  let { owner = "", onclose, oncreated }: { owner?: string; onclose: () => void; oncreated?: () => void } = $props();
+  let { owner = "", named = "", onclose, oncreated }: { owner?: string; named?: string; onclose: () => void; oncreated?: () => void } = $props();
 
   const id = $props.id();
-  let name = $state("");
+  let name = $state(untrack(() => named));
   let user = $state(untrack(() => owner));
   let role = $state<Role>("user");
   let shown = $state<ToolsShown>("full");

@@ -6,10 +6,9 @@
   import { ANNOTATIONS, callersOf, localTime } from "$lib/access/rules";
   import { session } from "$lib/session.svelte";
   import type { AccessImpact, AccessRule, NewAccessRule, RuleEffect, ToolAnnotation } from "$lib/types";
-  import Dialog from "../../components/Dialog.svelte";
+  import FormDialog from "../../components/FormDialog.svelte";
   import ListField from "../../components/ListField.svelte";
   import Managed from "../../components/Managed.svelte";
-  import Problem from "../../components/Problem.svelte";
   import Impact from "./Impact.svelte";
 
   let { edited, taken, known, onclose, onadded }: { edited: AccessRule | null; taken: string[]; known: Known; onclose: () => void; onadded: () => void } = $props();
@@ -35,8 +34,6 @@
   let condition = $state(before?.condition ?? "");
   let note = $state(before?.note ?? "");
   let knownTools = $state.raw<string[]>([]);
-  let adding = $state(false);
-  let error = $state.raw<Error | null>(null);
   let knownVirtual = $state.raw<string[]>([]);
   let previewed = $state.raw<{ rule: string; impact: AccessImpact } | null>(null);
   const rule: NewAccessRule = $derived({
@@ -58,91 +55,73 @@
   void knownVirtualServers().then((found) => (knownVirtual = found));
   $effect(() => void toolsOfServers(servers).then((found) => (knownTools = found)));
 
-  async function add(event: SubmitEvent) {
-    event.preventDefault();
-    adding = true;
-    error = null;
-    try {
-      if (!before && taken.includes(name.trim())) throw new Error(`The rule ${name.trim()} already exists. Edit that rule instead.`);
-      const isPreview = event.submitter?.getAttribute("name") === "preview";
-      if (isPreview || !impact) {
-        previewed = { rule: JSON.stringify(rule), impact: await accessRules.preview({ add: rule }) };
-        if (isPreview || needsReading(previewed.impact)) return;
-      }
-      await accessRules.add(rule);
-      onadded();
-      onclose();
-    } catch (reason) {
-      error = reason as Error;
-    } finally {
-      adding = false;
+  async function add(isPreview: boolean) {
+    if (!before && taken.includes(name.trim())) throw new Error(`The rule ${name.trim()} already exists. Edit that rule instead.`);
+    if (isPreview || !impact) {
+      previewed = { rule: JSON.stringify(rule), impact: await accessRules.preview({ add: rule }) };
+      if (isPreview || needsReading(previewed.impact)) return;
     }
+    await accessRules.add(rule);
+    onadded();
+    onclose();
   }
 </script>
 
-<Dialog title={before ? `Edit ${before.name ?? "access rule"}` : "Add access rule"} {onclose}>
-  <form id="{id}-form" class="space-y-4" onsubmit={add}>
-    <Managed table="rules" name={before?.name} warns />
-    <fieldset aria-describedby="{id}-effect-hint">
-      <legend class="label">Effect</legend>
-      <div class="flex flex-wrap gap-x-5 gap-y-2">
-        {#each Object.entries(EFFECTS) as [value, { text }] (value)}
-          <label class="flex items-center gap-2 text-sm"><input type="radio" name="{id}-effect" {value} bind:group={chosenEffect} />{text}</label>
-        {/each}
-      </div>
-      <p id="{id}-effect-hint" class="hint">{EFFECTS[chosenEffect].hint}</p>
-    </fieldset>
-    <ListField label="Callers" bind:values={callers} known={callersOf(known)} required placeholder="Add a caller" hint="Enter “everyone”, user:NAME, group:NAME, key:NAME or role:ROLE." />
-    <ListField label="Servers" bind:values={servers} known={session.may("admin") ? ["*", ...new Set([...known.servers, ...knownVirtual])] : session.me?.owns} required placeholder="Add a server" hint="Servers or virtual servers. An asterisk (*) matches any characters." />
-    <ListField label="Tools" bind:values={tools} known={knownTools} placeholder={chosenEffect === "ask" ? "all tools" : "all tools, resources and prompts"} />
-    {#if chosenEffect === "ask"}
-      <ListField
-        label="Approvers"
-        bind:values={approvers}
-        known={["caller", ...callersOf(known)]}
-        placeholder="administrators and owners"
-        hint="Enter “caller”, user:NAME, group:NAME, key:NAME or role:ROLE. To let users approve their own calls, add “caller”."
-      />
-      <div>
-        <label class="flex items-center gap-2 text-sm"><input type="checkbox" aria-describedby="{id}-in-person-hint" bind:checked={inPerson} />Only in person</label>
-        <p id="{id}-in-person-hint" class="hint">Recommended. A person approves in the form of the MCP client or in the web UI, so an agent cannot approve its own call with its API key.</p>
-      </div>
+<FormDialog title={before ? `Edit ${before.name ?? "access rule"}` : "Add access rule"} {onclose} action={impact && needsReading(impact) ? `${action} anyway` : action} other="Preview" onsubmit={add}>
+  <Managed table="rules" name={before?.name} warns />
+  <fieldset aria-describedby="{id}-effect-hint">
+    <legend class="label">Effect</legend>
+    <div class="flex flex-wrap gap-x-5 gap-y-2">
+      {#each Object.entries(EFFECTS) as [value, { text }] (value)}
+        <label class="flex items-center gap-2 text-sm"><input type="radio" name="{id}-effect" {value} bind:group={chosenEffect} />{text}</label>
+      {/each}
+    </div>
+    <p id="{id}-effect-hint" class="hint">{EFFECTS[chosenEffect].hint}</p>
+  </fieldset>
+  <ListField label="Callers" bind:values={callers} known={callersOf(known)} required placeholder="Add a caller" hint="Enter “everyone”, user:NAME, group:NAME, key:NAME or role:ROLE." />
+  <ListField label="Servers" bind:values={servers} known={session.may("admin") ? ["*", ...new Set([...known.servers, ...knownVirtual])] : session.me?.owns} required placeholder="Add a server" hint="Servers or virtual servers. An asterisk (*) matches any characters." />
+  <ListField label="Tools" bind:values={tools} known={knownTools} placeholder={chosenEffect === "ask" ? "all tools" : "all tools, resources and prompts"} />
+  {#if chosenEffect === "ask"}
+    <ListField
+      label="Approvers"
+      bind:values={approvers}
+      known={["caller", ...callersOf(known)]}
+      placeholder="administrators and owners"
+      hint="Enter “caller”, user:NAME, group:NAME, key:NAME or role:ROLE. To let users approve their own calls, add “caller”."
+    />
+    <div>
+      <label class="flex items-center gap-2 text-sm"><input type="checkbox" aria-describedby="{id}-in-person-hint" bind:checked={inPerson} />Only in person</label>
+      <p id="{id}-in-person-hint" class="hint">Recommended. A person approves in the form of the MCP client or in the web UI, so an agent cannot approve its own call with its API key.</p>
+    </div>
+  {/if}
+  <fieldset aria-describedby="{id}-annotations-hint">
+    <legend class="label">Tool annotations</legend>
+    <div class="flex flex-wrap gap-x-5 gap-y-2">
+      {#each Object.entries(ANNOTATIONS) as [value, text] (value)}
+        <label class="flex items-center gap-2 text-sm"><input type="checkbox" {value} bind:group={annotations} />{text}</label>
+      {/each}
+    </div>
+    <p id="{id}-annotations-hint" class="hint">Optional. Restricts the rule to tools with a selected annotation. Tools without annotations count as destructive.</p>
+  </fieldset>
+  <div>
+    <label class="label" for="{id}-condition">Condition</label>
+    <input id="{id}-condition" class="field font-mono text-xs" autocomplete="off" spellcheck="false" placeholder="arguments.amount > 100" aria-describedby="{id}-condition-hint" bind:value={condition} />
+    <p id="{id}-condition-hint" class="hint">Optional. An expression in the Common Expression Language (CEL) with the variables <code>arguments</code>, <code>caller</code>, <code>server</code> and <code>tool</code>. To compare paths, use <code>arguments.path.isWithin("/shared")</code>.</p>
+  </div>
+  <div>
+    <label class="label" for="{id}-note">Note</label>
+    <input id="{id}-note" class="field" autocomplete="off" placeholder="Ask Grace for access" aria-describedby="{id}-note-hint" bind:value={note} />
+    <p id="{id}-note-hint" class="hint">{chosenEffect === "deny" ? "Callers see this note when the rule denies their call." : "Callers do not see this note."}</p>
+  </div>
+  <div class="grid gap-4 sm:grid-cols-2">
+    {#if !before}
+      <div><label class="label" for="{id}-name">Name</label><input id="{id}-name" class="field" maxlength="64" autocomplete="off" placeholder="optional" bind:value={name} /></div>
     {/if}
-    <fieldset aria-describedby="{id}-annotations-hint">
-      <legend class="label">Tool annotations</legend>
-      <div class="flex flex-wrap gap-x-5 gap-y-2">
-        {#each Object.entries(ANNOTATIONS) as [value, text] (value)}
-          <label class="flex items-center gap-2 text-sm"><input type="checkbox" {value} bind:group={annotations} />{text}</label>
-        {/each}
-      </div>
-      <p id="{id}-annotations-hint" class="hint">Optional. Restricts the rule to tools with a selected annotation. Tools without annotations count as destructive.</p>
-    </fieldset>
     <div>
-      <label class="label" for="{id}-condition">Condition</label>
-      <input id="{id}-condition" class="field font-mono text-xs" autocomplete="off" spellcheck="false" placeholder="arguments.amount > 100" aria-describedby="{id}-condition-hint" bind:value={condition} />
-      <p id="{id}-condition-hint" class="hint">Optional. An expression in the Common Expression Language (CEL) with the variables <code>arguments</code>, <code>caller</code>, <code>server</code> and <code>tool</code>. To compare paths, use <code>arguments.path.isWithin("/shared")</code>.</p>
+      <label class="label" for="{id}-end">End</label>
+      <input id="{id}-end" class="field" type="datetime-local" max="9999-12-29T00:00" aria-describedby="{id}-end-hint" bind:value={end} />
+      <p id="{id}-end-hint" class="hint">Optional.{chosenEffect === "allow" ? " After its end, the rule still closes its servers." : ""}</p>
     </div>
-    <div>
-      <label class="label" for="{id}-note">Note</label>
-      <input id="{id}-note" class="field" autocomplete="off" placeholder="Ask Grace for access" aria-describedby="{id}-note-hint" bind:value={note} />
-      <p id="{id}-note-hint" class="hint">{chosenEffect === "deny" ? "Callers see this note when the rule denies their call." : "Callers do not see this note."}</p>
-    </div>
-    <div class="grid gap-4 sm:grid-cols-2">
-      {#if !before}
-        <div><label class="label" for="{id}-name">Name</label><input id="{id}-name" class="field" maxlength="64" autocomplete="off" placeholder="optional" bind:value={name} /></div>
-      {/if}
-      <div>
-        <label class="label" for="{id}-end">End</label>
-        <input id="{id}-end" class="field" type="datetime-local" max="9999-12-29T00:00" aria-describedby="{id}-end-hint" bind:value={end} />
-        <p id="{id}-end-hint" class="hint">Optional.{chosenEffect === "allow" ? " After its end, the rule still closes its servers." : ""}</p>
-      </div>
-    </div>
-    {#if impact}<Impact {impact} />{/if}
-    {#if error}<Problem {error} />{/if}
-  </form>
-  {#snippet footer()}
-    <button type="button" class="btn" onclick={onclose}>Cancel</button>
-    <button type="submit" form="{id}-form" class="btn btn-primary" disabled={adding}>{adding ? "Saving …" : impact && needsReading(impact) ? `${action} anyway` : action}</button>
-    <button type="submit" form="{id}-form" class="btn" name="preview" disabled={adding}>Preview</button>
-  {/snippet}
-</Dialog>
+  </div>
+  {#if impact}<Impact {impact} />{/if}
+</FormDialog>

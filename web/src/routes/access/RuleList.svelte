@@ -1,22 +1,22 @@
 <script lang="ts">
   import Plus from "@lucide/svelte/icons/plus";
   import ShieldCheck from "@lucide/svelte/icons/shield-check";
-  import { router } from "svelte-spa-router";
   import { accessRules } from "$lib/access/api";
   import { NOTHING_KNOWN, readKnown } from "$lib/access/known";
+  import { MARKED_IN_VIEW } from "$lib/access/marked";
   import { coverageText } from "$lib/access/rules";
   import { now } from "$lib/clock.svelte";
   import { ago } from "$lib/format";
+  import { param } from "$lib/query";
   import { Resource } from "$lib/resource.svelte";
-  import { scrollable } from "$lib/scrollable";
   import { session } from "$lib/session.svelte";
   import type { AccessDefault, AccessRule } from "$lib/types";
   import Confirm from "../../components/Confirm.svelte";
   import Empty from "../../components/Empty.svelte";
-  import Loading from "../../components/Loading.svelte";
   import Managed from "../../components/Managed.svelte";
-  import Problem from "../../components/Problem.svelte";
+  import Pending from "../../components/Pending.svelte";
   import StatusBadge from "../../components/StatusBadge.svelte";
+  import Table from "../../components/Table.svelte";
   import ExplainAccess from "./ExplainAccess.svelte";
   import NewRule from "./NewRule.svelte";
   import PreviewedChange from "./PreviewedChange.svelte";
@@ -31,8 +31,8 @@
   let adding = $state(false);
   let editing = $state.raw<AccessRule | null>(null);
   let removing = $state.raw<AccessRule | null>(null);
-  /** The rule that the address names. */
-  const linked = $derived(new URLSearchParams(router.querystring).get("rule"));
+  /** The rule that the address names, by ID or name. */
+  const linked = $derived(param("show") || param("rule"));
 
   read();
   void readKnown().then((found) => (known = found));
@@ -40,9 +40,6 @@
   function read() {
     void rules.load((signal) => accessRules.list({ signal }));
     void accessDefault.load((signal) => accessRules.readDefault({ signal }));
-  }
-  function comeIntoView(row: HTMLElement) {
-    row.scrollIntoView({ block: "center" });
   }
 </script>
 
@@ -56,48 +53,43 @@
       {#if isAdmin || session.me?.owns}<button type="button" class="btn btn-primary" onclick={() => (adding = true)}><Plus class="size-4" aria-hidden="true" />Add rule</button>{/if}
     </div>
     {#if !session.readsRecords}<p class="text-muted px-4 py-2 text-xs">These rules name only your servers. Rules of the administrators for several servers apply as well.</p>{/if}
-    {#if rules.error && !rules.data}
-      <div class="p-4"><Problem error={rules.error} what="The access rules could not be loaded" again={read} /></div>
-    {:else if !rules.data}
-      <Loading label="Loading access rules" />
+    {#if !rules.data}
+      <Pending error={rules.error} what="access rules" again={read} />
     {:else if rules.data.length === 0}
       <Empty title="No access rules yet" icon={ShieldCheck}>{isClosed || !session.readsRecords ? "" : "Every user may call every tool. "}Add a rule to deny tools, to require approval for their calls, or to allow a server only for certain users and groups.</Empty>
     {:else}
-      <div class="scroll-x" {@attach scrollable("Access rules")}>
-        <table class="table">
-          <caption class="sr-only">Access rules, oldest first</caption>
-          <thead>
-            <tr>
-              <th scope="col">Effect</th>
-              <th scope="col">Callers, servers and tools</th>
-              <th scope="col" class="hidden md:table-cell">Note</th>
-              <th scope="col" class="hidden lg:table-cell">Added by</th>
-              <th scope="col" class="num hidden lg:table-cell">Added</th>
-              <th scope="col"><span class="sr-only">Actions</span></th>
+      <Table label="Access rules" caption="Access rules, oldest first">
+        <thead>
+          <tr>
+            <th scope="col">Effect</th>
+            <th scope="col">Callers, servers and tools</th>
+            <th scope="col" class="hidden md:table-cell">Note</th>
+            <th scope="col" class="hidden lg:table-cell">Added by</th>
+            <th scope="col" class="num hidden lg:table-cell">Added</th>
+            <th scope="col"><span class="sr-only">Actions</span></th>
+          </tr>
+        </thead>
+        <tbody>
+          {#each rules.data as rule (rule.id)}
+            <tr {...(rule.id === linked || rule.name === linked) && MARKED_IN_VIEW}>
+              <td><StatusBadge status={rule.effect} /></td>
+              <td class="w-full min-w-40">
+                {#if rule.name}<span class="text-muted text-xs break-words">{rule.name}</span> <Managed table="rules" name={rule.name} />{/if}
+                <RuleText {rule} />
+              </td>
+              <td class="text-muted hidden min-w-48 break-words md:table-cell">{rule.note || "–"}</td>
+              <td class="text-muted hidden lg:table-cell">{rule.created_by}</td>
+              <td class="num text-muted hidden whitespace-nowrap lg:table-cell">{ago(rule.created_at, now())}</td>
+              <td class="text-right sm:whitespace-nowrap">
+                {#if session.manages(rule.servers)}
+                  <button type="button" class="btn btn-small max-sm:mb-1" aria-label="Edit the rule for {rule.callers.join(', ')} at {coverageText(rule)}" onclick={() => (editing = rule)}>Edit</button>
+                  <button type="button" class="btn btn-small btn-danger" aria-label="Remove the rule for {rule.callers.join(', ')} at {coverageText(rule)}" onclick={() => (removing = rule)}>Remove</button>
+                {/if}
+              </td>
             </tr>
-          </thead>
-          <tbody>
-            {#each rules.data as rule (rule.id)}
-              <tr class={[rule.id === linked && "bg-accent-soft"]} aria-current={rule.id === linked ? "true" : undefined} {@attach rule.id === linked && comeIntoView}>
-                <td><StatusBadge status={rule.effect} /></td>
-                <td class="w-full min-w-40">
-                  {#if rule.name}<span class="text-muted text-xs break-words">{rule.name}</span> <Managed table="rules" name={rule.name} />{/if}
-                  <RuleText {rule} />
-                </td>
-                <td class="text-muted hidden min-w-48 break-words md:table-cell">{rule.note || "–"}</td>
-                <td class="text-muted hidden lg:table-cell">{rule.created_by}</td>
-                <td class="num text-muted hidden whitespace-nowrap lg:table-cell">{ago(rule.created_at, now())}</td>
-                <td class="text-right sm:whitespace-nowrap">
-                  {#if session.manages(rule.servers)}
-                    <button type="button" class="btn btn-small max-sm:mb-1" aria-label="Edit the rule for {rule.callers.join(', ')} at {coverageText(rule)}" onclick={() => (editing = rule)}>Edit</button>
-                    <button type="button" class="btn btn-small btn-danger" aria-label="Remove the rule for {rule.callers.join(', ')} at {coverageText(rule)}" onclick={() => (removing = rule)}>Remove</button>
-                  {/if}
-                </td>
-              </tr>
-            {/each}
-          </tbody>
-        </table>
-      </div>
+          {/each}
+        </tbody>
+      </Table>
     {/if}
   </section>
   {#if session.readsRecords}<ExplainAccess {known} />{/if}

@@ -2,7 +2,9 @@
   // Callers, servers, tools and conditions of an access rule, in two lines.
   import { approversText, conditionText, coverageText } from "$lib/access/rules";
   import { now } from "$lib/clock.svelte";
+  import { clientHref } from "$lib/console/addresses";
   import { moment } from "$lib/format";
+  import { session } from "$lib/session.svelte";
   import type { AccessRule } from "$lib/types";
 
   let { rule }: { rule: AccessRule } = $props();
@@ -10,7 +12,7 @@
 </script>
 
 <span class="block break-words">
-  <b class="font-medium">{rule.callers.join(", ")}</b>
+  <b class="font-medium">{#each rule.callers as caller, index (index)}{index > 0 ? ", " : ""}{#if session.readsRecords && /^(user|key):/.test(caller)}<a class="link underline" href={clientHref(caller)}>{caller}</a>{:else}{caller}{/if}{/each}</b>
   <span class="text-faint" aria-hidden="true">→</span><span class="sr-only">at</span>
   {coverageText(rule)}
 </span>

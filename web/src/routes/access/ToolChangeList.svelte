@@ -7,29 +7,24 @@
   import { ago, moment } from "$lib/format";
   import { toolChanges } from "$lib/guards/api";
   import { isHeld } from "$lib/guards/changes";
-  import { Resource } from "$lib/resource.svelte";
+  import { polled } from "$lib/polled.svelte";
   import { toasts } from "$lib/toasts.svelte";
   import type { Guard, ToolChange } from "$lib/types";
   import Empty from "../../components/Empty.svelte";
-  import Loading from "../../components/Loading.svelte";
+  import Pending from "../../components/Pending.svelte";
   import Problem from "../../components/Problem.svelte";
   import StatusBadge from "../../components/StatusBadge.svelte";
   import ToolDifferences from "./ToolDifferences.svelte";
 
   let { guards }: { guards: Guard[] } = $props();
 
-  const list = new Resource<ToolChange[]>();
+  const list = polled(() => null, (signal) => toolChanges.list({ signal }));
   let accepting = $state<string | null>(null);
   let failed = $state.raw<{ digest: string; error: Error } | null>(null);
   /** The server that the address names. */
   const linked = $derived(new URLSearchParams(router.querystring).get("server"));
   const holds = $derived(guards.some(({ definition }) => definition.hold_changed_tools));
 
-  read();
-
-  function read() {
-    void list.load((signal) => toolChanges.list({ signal }));
-  }
   async function accept(change: ToolChange) {
     accepting = change.digest;
     failed = null;
@@ -40,7 +35,7 @@
       failed = { digest: change.digest, error: error as Error };
     } finally {
       accepting = null;
-      read();
+      list.read();
     }
   }
 </script>
@@ -50,10 +45,8 @@
     <h2>Changed tools</h2>
     <p class="text-muted text-xs">Compare the old and the new definition before you accept a change. A malicious description can make a language model leak data.</p>
   </div>
-  {#if list.error && !list.data}
-    <div class="p-4"><Problem error={list.error} what="The changed tools could not be loaded" again={read} /></div>
-  {:else if !list.data}
-    <Loading label="Loading changed tools" />
+  {#if !list.data}
+    <Pending error={list.error} what="changed tools" again={list.read} />
   {:else if list.data.length === 0}
     <Empty title="No changed tools" icon={FileDiff}>
       {holds ? "If a server changes the definition of a tool, the tool is hidden and appears here until you accept the change." : "To see tools whose definition has changed, add a guard that blocks changed tools."}

@@ -3,10 +3,9 @@
   import { untrack } from "svelte";
   import { users } from "$lib/access/api";
   import type { Role, User, UserKind } from "$lib/types";
-  import Dialog from "../../components/Dialog.svelte";
+  import FormDialog from "../../components/FormDialog.svelte";
   import ListField from "../../components/ListField.svelte";
   import Managed from "../../components/Managed.svelte";
-  import Problem from "../../components/Problem.svelte";
   import { ROLES } from "./roles";
 
   let {
@@ -33,59 +32,41 @@
   let joined = $state(before?.groups ?? []);
   const linkedBefore = (before?.accounts ?? []).map((account) => account.name);
   let linked = $state([...linkedBefore]);
-  let saving = $state(false);
-  let error = $state.raw<Error | null>(null);
 
-  async function save(event: SubmitEvent) {
-    event.preventDefault();
-    saving = true;
-    error = null;
-    try {
-      const saved = before ? await users.change(before.name, { role, groups: joined }) : await users.add({ name: name.trim(), kind, role, groups: joined });
-      for (const account of linkedBefore.filter((known) => !linked.includes(known))) await users.unlink(saved.name, account);
-      for (const account of linked.filter((chosen) => !linkedBefore.includes(chosen))) await users.link(saved.name, account);
-      onsaved(saved);
-      onclose();
-    } catch (reason) {
-      error = reason as Error;
-    } finally {
-      saving = false;
-    }
+  async function save() {
+    const saved = before ? await users.change(before.name, { role, groups: joined }) : await users.add({ name: name.trim(), kind, role, groups: joined });
+    for (const account of linkedBefore.filter((known) => !linked.includes(known))) await users.unlink(saved.name, account);
+    for (const account of linked.filter((chosen) => !linkedBefore.includes(chosen))) await users.link(saved.name, account);
+    onsaved(saved);
+    onclose();
   }
 </script>
 
-<Dialog title={before ? `Edit ${before.name}` : "Add user"} {onclose}>
-  <form id="{id}-form" class="space-y-4" onsubmit={save}>
-    <Managed table="users" name={before?.name} warns />
-    {#if !before}
-      <div>
-        <label class="label" for="{id}-name">Name</label>
-        <input id="{id}-name" class="field" required maxlength="64" autocomplete="off" placeholder="ada" bind:value={name} />
-      </div>
-      <div>
-        <label class="label" for="{id}-kind">User type</label>
-        <select id="{id}-kind" class="field" bind:value={kind}>{#each Object.entries(KINDS) as [value, text] (value)}<option {value}>{text}</option>{/each}</select>
-      </div>
-    {/if}
+<FormDialog title={before ? `Edit ${before.name}` : "Add user"} {onclose} action={before ? "Save" : "Add"} disabled={name.trim() === ""} onsubmit={save}>
+  <Managed table="users" name={before?.name} warns />
+  {#if !before}
     <div>
-      <label class="label" for="{id}-role">Role</label>
-      <select id="{id}-role" class="field" aria-describedby="{id}-role-hint" bind:value={role}>{#each Object.entries(ROLES) as [value, text] (value)}<option {value}>{text}</option>{/each}</select>
-      <p id="{id}-role-hint" class="hint">The user's keys cannot have a higher role.</p>
+      <label class="label" for="{id}-name">Name</label>
+      <input id="{id}-name" class="field" required maxlength="64" autocomplete="off" placeholder="ada" bind:value={name} />
     </div>
-    <ListField label="Groups" bind:values={joined} known={groups} placeholder="Add a group" hint={groups.length === 0 ? "No group exists yet. Create groups on the Groups page." : undefined} />
-    {#if before && (accounts.length > 0 || linkedBefore.length > 0)}
-      <ListField
-        label="Accounts"
-        bind:values={linked}
-        known={accounts}
-        placeholder="Link an account"
-        hint="Accounts of your authorization server that belong to {before.name}. Until you link an account, Troupe lists the account as a separate user."
-      />
-    {/if}
-    {#if error}<Problem {error} />{/if}
-  </form>
-  {#snippet footer()}
-    <button type="button" class="btn" onclick={onclose}>Cancel</button>
-    <button type="submit" form="{id}-form" class="btn btn-primary" disabled={saving || name.trim() === ""}>{saving ? "Saving …" : before ? "Save" : "Add"}</button>
-  {/snippet}
-</Dialog>
+    <div>
+      <label class="label" for="{id}-kind">User type</label>
+      <select id="{id}-kind" class="field" bind:value={kind}>{#each Object.entries(KINDS) as [value, text] (value)}<option {value}>{text}</option>{/each}</select>
+    </div>
+  {/if}
+  <div>
+    <label class="label" for="{id}-role">Role</label>
+    <select id="{id}-role" class="field" aria-describedby="{id}-role-hint" bind:value={role}>{#each Object.entries(ROLES) as [value, text] (value)}<option {value}>{text}</option>{/each}</select>
+    <p id="{id}-role-hint" class="hint">The user's keys cannot have a higher role.</p>
+  </div>
+  <ListField label="Groups" bind:values={joined} known={groups} placeholder="Add a group" hint={groups.length === 0 ? "No group exists yet. Create groups on the Groups page." : undefined} />
+  {#if before && (accounts.length > 0 || linkedBefore.length > 0)}
+    <ListField
+      label="Accounts"
+      bind:values={linked}
+      known={accounts}
+      placeholder="Link an account"
+      hint="Accounts of your authorization server that belong to {before.name}. Until you link an account, Troupe lists the account as a separate user."
+    />
+  {/if}
+</FormDialog>

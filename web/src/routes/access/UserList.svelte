@@ -4,27 +4,25 @@
   import Plus from "@lucide/svelte/icons/plus";
   import UserIcon from "@lucide/svelte/icons/user";
   import Users from "@lucide/svelte/icons/users";
-  import { push } from "svelte-spa-router";
   import { groups, users } from "$lib/access/api";
-  import { callsAddress } from "$lib/access/calls";
   import { membersOf } from "$lib/access/groups";
   import { now } from "$lib/clock.svelte";
+  import { clientHref } from "$lib/console/addresses";
   import { ago } from "$lib/format";
-  import { param } from "$lib/query";
-  import { Resource } from "$lib/resource.svelte";
-  import { scrollable } from "$lib/scrollable";
+  import { polled } from "$lib/polled.svelte";
+  import { addsFromAddress, param } from "$lib/query";
   import { session } from "$lib/session.svelte";
   import { toasts } from "$lib/toasts.svelte";
-  import type { Group, User } from "$lib/types";
+  import type { User } from "$lib/types";
   import Confirm from "../../components/Confirm.svelte";
   import Empty from "../../components/Empty.svelte";
-  import Loading from "../../components/Loading.svelte";
   import Managed from "../../components/Managed.svelte";
   import Menu from "../../components/Menu.svelte";
-  import Problem from "../../components/Problem.svelte";
+  import Pending from "../../components/Pending.svelte";
   import RowsFooter from "../../components/RowsFooter.svelte";
   import QuerySearch from "../../components/QuerySearch.svelte";
   import StatusBadge from "../../components/StatusBadge.svelte";
+  import Table from "../../components/Table.svelte";
   import InviteUser from "./InviteUser.svelte";
   import NewKey from "./NewKey.svelte";
   import UserDialog from "./UserDialog.svelte";
@@ -32,7 +30,10 @@
   const ROWS = 100;
   /** How the names of accounts of the authorization server begin. */
   const ACCOUNT = "oauth:";
-  const list = new Resource<{ users: User[]; groups: Group[] }>();
+  const list = polled(() => null, async (signal) => {
+    const [all, known] = await Promise.all([users.list({ signal }), groups.list({ signal })]);
+    return { users: all, groups: known };
+  });
   const search = $derived(param("search"));
   let rows = $state(ROWS);
   let adding = $state(false);
@@ -47,27 +48,19 @@
     return (list.data?.users ?? []).filter((user) => [user.name, user.kind, user.role, ...groupsOf(user)].join(" ").toLowerCase().includes(words));
   });
 
-  read();
-
-  function read() {
-    void list.load(async (signal) => {
-      const [all, known] = await Promise.all([users.list({ signal }), groups.list({ signal })]);
-      return { users: all, groups: known };
-    });
-  }
   /** By name or through the claims of the account. */
   function groupsOf(user: User): string[] {
     return (list.data?.groups ?? []).filter((group) => membersOf(group, [user]).length > 0).map((group) => group.name);
   }
   /** The first thing that a new user needs: a person a link, a program a key. */
   function added(user: User) {
-    read();
+    list.read();
     if (user.kind === "person") inviting = user.name;
     else owner = user.name;
   }
   async function setDeactivated(name: string, is_deactivated: boolean) {
     await users.change(name, { is_deactivated });
-    read();
+    list.read();
   }
   async function activate(name: string) {
     try {
@@ -81,14 +74,12 @@
 
 <div class="mb-4 flex flex-wrap items-center gap-3">
   {#if list.data && list.data.users.length > 0}<QuerySearch label="Search users" class="w-full sm:w-72" />{/if}
-  {#if session.may("admin")}<button type="button" class="btn btn-primary ml-auto" onclick={() => (adding = true)}><Plus class="size-4" aria-hidden="true" />Add user</button>{/if}
+  {#if session.may("admin")}<button type="button" class="btn btn-primary ml-auto" onclick={() => (adding = true)} {@attach addsFromAddress}><Plus class="size-4" aria-hidden="true" />Add user</button>{/if}
 </div>
 
 <section class="panel" aria-label="Users" aria-busy={list.loading}>
-  {#if list.error && !list.data}
-    <div class="p-4"><Problem error={list.error} what="The users could not be loaded" again={read} /></div>
-  {:else if !list.data}
-    <Loading label="Loading users" />
+  {#if !list.data}
+    <Pending error={list.error} what="users" again={list.read} />
   {:else if found.length === 0}
     <Empty title={list.data.users.length > 0 ? "No matching users" : "No users yet"} icon={Users}>
       {#if list.data.users.length > 0}
@@ -98,65 +89,61 @@
       {/if}
     </Empty>
   {:else}
-    <div class="scroll-x" {@attach scrollable("Users")}>
-      <table class="table">
-        <caption class="sr-only">Users</caption>
-        <thead>
+    <Table label="Users">
+      <thead>
+        <tr>
+          <th scope="col">User</th>
+          <th scope="col">Role</th>
+          <th scope="col" class="hidden sm:table-cell">Groups</th>
+          <th scope="col" class="hidden lg:table-cell">Created by</th>
+          <th scope="col" class="num hidden md:table-cell">Created</th>
+          <th scope="col"><span class="sr-only">Actions</span></th>
+        </tr>
+      </thead>
+      <tbody>
+        {#each found.slice(0, rows) as user (user.id)}
+          {@const memberships = groupsOf(user)}
           <tr>
-            <th scope="col">User</th>
-            <th scope="col">Role</th>
-            <th scope="col" class="hidden sm:table-cell">Groups</th>
-            <th scope="col" class="hidden lg:table-cell">Created by</th>
-            <th scope="col" class="num hidden md:table-cell">Created</th>
-            <th scope="col"><span class="sr-only">Actions</span></th>
+            <td class="w-full max-w-0 min-w-40 sm:w-1/3">
+              <span class="flex items-center gap-2">
+                {#if user.kind === "program"}<Bot class="text-muted size-4 shrink-0" aria-label="Program" />{:else}<UserIcon class="text-muted size-4 shrink-0" aria-label="Person" />{/if}
+                <a class={["link truncate font-medium", user.is_deactivated && "text-muted"]} href={clientHref(user.name)} title={user.name}>{user.name}</a>
+                <Managed table="users" name={user.name} />
+                {#if user.is_deactivated}<StatusBadge status="deactivated" />{/if}
+              </span>
+              {#if memberships.length > 0}<span class="text-muted mt-0.5 block truncate pl-6 text-xs sm:hidden">{memberships.join(", ")}</span>{/if}
+            </td>
+            <td><span class="chip">{user.role}</span></td>
+            <td class="hidden sm:table-cell">
+              <span class="flex flex-wrap gap-1">{#each memberships as group (group)}<span class="chip">{group}</span>{:else}<span class="text-faint">–</span>{/each}</span>
+            </td>
+            <td class="text-muted hidden lg:table-cell">{user.created_by}</td>
+            <td class="num text-muted hidden whitespace-nowrap md:table-cell">{ago(user.created_at, now())}</td>
+            <td class="w-10">
+              {#if session.may("admin")}
+                <Menu label="Actions for {user.name}" triggerClass="btn btn-quiet btn-small btn-icon">
+                  {#snippet trigger()}<EllipsisVertical class="size-4" aria-hidden="true" />{/snippet}
+                  {#snippet children(close)}
+                    {@const item = "btn btn-quiet w-full justify-start"}
+                    <button type="button" class={item} onclick={() => (close(), (editing = user))}>Edit</button>
+                    {#if !user.is_deactivated}
+                      <button type="button" class={item} onclick={() => (close(), (inviting = user.name))}>Create invitation link</button>
+                      <button type="button" class={item} onclick={() => (close(), (owner = user.name))}>Create key</button>
+                    {/if}
+                    {#if user.is_deactivated}
+                      <button type="button" class={item} onclick={() => (close(), activate(user.name))}>Activate</button>
+                    {:else}
+                      <button type="button" class={item} onclick={() => (close(), (deactivating = user.name))}>Deactivate</button>
+                    {/if}
+                    <button type="button" class="{item} text-bad" onclick={() => (close(), (removing = user.name))}>Remove</button>
+                  {/snippet}
+                </Menu>
+              {/if}
+            </td>
           </tr>
-        </thead>
-        <tbody>
-          {#each found.slice(0, rows) as user (user.id)}
-            {@const memberships = groupsOf(user)}
-            <tr>
-              <td class="w-full max-w-0 min-w-40 sm:w-1/3">
-                <span class="flex items-center gap-2">
-                  {#if user.kind === "program"}<Bot class="text-muted size-4 shrink-0" aria-label="Program" />{:else}<UserIcon class="text-muted size-4 shrink-0" aria-label="Person" />{/if}
-                  <span class={["truncate font-medium", user.is_deactivated && "text-muted"]} title={user.name}>{user.name}</span>
-                  <Managed table="users" name={user.name} />
-                  {#if user.is_deactivated}<StatusBadge status="deactivated" />{/if}
-                </span>
-                {#if memberships.length > 0}<span class="text-muted mt-0.5 block truncate pl-6 text-xs sm:hidden">{memberships.join(", ")}</span>{/if}
-              </td>
-              <td><span class="chip">{user.role}</span></td>
-              <td class="hidden sm:table-cell">
-                <span class="flex flex-wrap gap-1">{#each memberships as group (group)}<span class="chip">{group}</span>{:else}<span class="text-faint">–</span>{/each}</span>
-              </td>
-              <td class="text-muted hidden lg:table-cell">{user.created_by}</td>
-              <td class="num text-muted hidden whitespace-nowrap md:table-cell">{ago(user.created_at, now())}</td>
-              <td class="w-10">
-                {#if session.may("admin")}
-                  <Menu label="Actions for {user.name}" triggerClass="btn btn-quiet btn-small btn-icon">
-                    {#snippet trigger()}<EllipsisVertical class="size-4" aria-hidden="true" />{/snippet}
-                    {#snippet children(close)}
-                      {@const item = "btn btn-quiet w-full justify-start"}
-                      <button type="button" class={item} onclick={() => (close(), (editing = user))}>Edit</button>
-                      {#if !user.is_deactivated}
-                        <button type="button" class={item} onclick={() => (close(), (inviting = user.name))}>Create invitation link</button>
-                        <button type="button" class={item} onclick={() => (close(), (owner = user.name))}>Create key</button>
-                      {/if}
-                      <button type="button" class={item} onclick={() => push(callsAddress({ caller: user.name }))}>Call records</button>
-                      {#if user.is_deactivated}
-                        <button type="button" class={item} onclick={() => (close(), activate(user.name))}>Activate</button>
-                      {:else}
-                        <button type="button" class={item} onclick={() => (close(), (deactivating = user.name))}>Deactivate</button>
-                      {/if}
-                      <button type="button" class="{item} text-bad" onclick={() => (close(), (removing = user.name))}>Remove</button>
-                    {/snippet}
-                  </Menu>
-                {/if}
-              </td>
-            </tr>
-          {/each}
-        </tbody>
-      </table>
-    </div>
+        {/each}
+      </tbody>
+    </Table>
     <RowsFooter bind:shown={rows} step={ROWS} total={found.length} one="user" />
   {/if}
 </section>
@@ -164,7 +151,7 @@
 {#if adding || editing}
   {@const names = (list.data?.groups ?? []).map((group) => group.name)}
   {@const accounts = (list.data?.users ?? []).filter((user) => user.created_by.startsWith(ACCOUNT) && user !== editing).map((user) => user.name)}
-  <UserDialog user={editing} groups={names} {accounts} onclose={() => ((adding = false), (editing = null))} onsaved={editing ? read : added} />
+  <UserDialog user={editing} groups={names} {accounts} onclose={() => ((adding = false), (editing = null))} onsaved={editing ? list.read : added} />
 {/if}
 {#if inviting}<InviteUser name={inviting} onclose={() => (inviting = null)} />{/if}
 {#if owner}<NewKey {owner} onclose={() => (owner = null)} />{/if}
@@ -185,7 +172,7 @@
     onconfirm={async () => {
       await users.remove(name);
       toasts.ok(`${name} removed`);
-      read();
+      list.read();
     }}
   >
     <Managed table="users" {name} warns />

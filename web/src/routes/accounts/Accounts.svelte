@@ -1,10 +1,9 @@
 <script lang="ts">
   // The accounts at MCP servers that calls of the signed-in person use. Administrators also manage the accounts of programs.
-  import ArrowLeft from "@lucide/svelte/icons/arrow-left";
   import CircleCheck from "@lucide/svelte/icons/circle-check";
   import Plug from "@lucide/svelte/icons/plug";
   import { untrack } from "svelte";
-  import { link, push, replace, router } from "svelte-spa-router";
+  import { push, replace, router } from "svelte-spa-router";
   import { users } from "$lib/access/api";
   import { accounts, accountsPage } from "$lib/accounts/api";
   import { isComplete, leaveToLogIn, takePendingLogin } from "$lib/accounts/login";
@@ -14,7 +13,8 @@
   import type { ServerAccount } from "$lib/types";
   import Confirm from "../../components/Confirm.svelte";
   import Empty from "../../components/Empty.svelte";
-  import Loading from "../../components/Loading.svelte";
+  import PageFrame from "../../components/PageFrame.svelte";
+  import Pending from "../../components/Pending.svelte";
   import Problem from "../../components/Problem.svelte";
   import AccountRow from "./AccountRow.svelte";
   import ConnectAccount from "./ConnectAccount.svelte";
@@ -95,66 +95,54 @@
 </script>
 
 <svelte:head><title>{title} · Troupe</title></svelte:head>
-<div class="flex h-full min-h-0 flex-col">
-  <header class="bg-surface px-4 py-3 md:px-6">
-    {#if chat !== null}
-      <a href="/chat/{encodeURIComponent(chat)}" use:link class="text-muted hover:text-ink mb-1 inline-flex items-center gap-1 text-xs font-medium"><ArrowLeft class="size-3.5" aria-hidden="true" />Back to the chat</a>
-    {/if}
-    <div class="flex flex-wrap items-center gap-x-4 gap-y-2">
-      <h1 class="min-w-0 truncate"><bdi>{title}</bdi></h1>
-      {#if owners.length > 0}
-        <div class="flex items-center gap-2 sm:ml-auto">
-          <label class="text-muted text-sm" for="{id}-user">Account owner</label>
-          <select id="{id}-user" class="field w-auto max-w-56" value={user ?? ""} onchange={(event) => push(accountsPage({ user: event.currentTarget.value }))}>
-            <option value="">Me</option>
-            {#each owners as name (name)}<option value={name}>{name}</option>{/each}
-          </select>
-        </div>
-      {/if}
-    </div>
-  </header>
-  <!-- svelte-ignore a11y_no_noninteractive_tabindex (a scrollable region must be reachable by keyboard) -->
-  <div class="border-line min-h-0 flex-1 overflow-y-auto border-t -outline-offset-2" tabindex="0" role="group" aria-label="Page content">
-    <div class="mx-auto max-w-3xl space-y-4 p-3 md:p-6">
-      <div aria-live="polite">
-        {#if connectedAt !== null}
-          <p class="bg-ok-soft border-ok/40 flex items-start gap-3 rounded-lg border p-3 text-sm">
-            <CircleCheck class="text-ok mt-0.5 size-4 shrink-0" aria-hidden="true" />
-            <span class="min-w-0 break-words">{connectedAt} account connected.{user === null ? " If an MCP client sent you here, repeat your request in that client." : ""}</span>
-          </p>
-        {/if}
+<PageFrame {title} back={chat === null ? undefined : { text: "Back to the chat", href: `#/chat/${encodeURIComponent(chat)}` }} layout="max-w-3xl space-y-4">
+  {#snippet head()}
+    <h1 class="min-w-0 truncate"><bdi>{title}</bdi></h1>
+    {#if owners.length > 0}
+      <div class="flex items-center gap-2 sm:ml-auto">
+        <label class="text-muted text-sm" for="{id}-user">Account owner</label>
+        <select id="{id}-user" class="field w-auto max-w-56" value={user ?? ""} onchange={(event) => push(accountsPage({ user: event.currentTarget.value }))}>
+          <option value="">Me</option>
+          {#each owners as name (name)}<option value={name}>{name}</option>{/each}
+        </select>
       </div>
-      {#if returned && interrupted && !isComplete(returned, interrupted)}
-        {@const account = interrupted}
-        <Problem error={new Error(`The login to ${account.title} was not completed.`)} what="Account not connected" again={() => connect(account)} />
-      {/if}
-      {#if wanted !== null && list.data && !connecting}
-        <Problem error={new Error(`Server ${wanted} uses one account for all callers, or you have no access to this server.`)} what="No account to connect" />
-      {/if}
-      {#if programs.error}<Problem error={programs.error} what="The account owners could not be loaded" again={readPrograms} />{/if}
-      <section class="panel" aria-label={title}>
-        <p class="panel-head text-muted text-sm">
-          {user === null ? "Calls to these MCP servers use your own account." : `Calls to these MCP servers use ${user}'s own account.`}
-        </p>
-        {#if list.error && !list.data}
-          <div class="p-4"><Problem error={list.error} what="The accounts could not be loaded" again={read} /></div>
-        {:else if !list.data}
-          <Loading label="Loading accounts" />
-        {:else if list.data.length === 0}
-          <Empty title="No server requires an account" icon={Plug}>
-            {#if session.may("admin")}To let people use their own accounts, edit a server in the registry and choose “Each caller's own account”.{/if}
-          </Empty>
-        {:else}
-          <ul class="divide-line divide-y">
-            {#each list.data as account (account.server)}
-              <AccountRow {account} rejection={rejections[account.server] ?? account.problem} onconnect={() => connect(account)} ondisconnect={() => (disconnecting = account)} />
-            {/each}
-          </ul>
-        {/if}
-      </section>
-    </div>
+    {/if}
+  {/snippet}
+  <div aria-live="polite">
+    {#if connectedAt !== null}
+      <p class="bg-ok-soft border-ok/40 flex items-start gap-3 rounded-lg border p-3 text-sm">
+        <CircleCheck class="text-ok mt-0.5 size-4 shrink-0" aria-hidden="true" />
+        <span class="min-w-0 break-words">{connectedAt} account connected.{user === null ? " If an MCP client sent you here, repeat your request in that client." : ""}</span>
+      </p>
+    {/if}
   </div>
-</div>
+  {#if returned && interrupted && !isComplete(returned, interrupted)}
+    {@const account = interrupted}
+    <Problem error={new Error(`The login to ${account.title} was not completed.`)} what="Account not connected" again={() => connect(account)} />
+  {/if}
+  {#if wanted !== null && list.data && !connecting}
+    <Problem error={new Error(`Server ${wanted} uses one account for all callers, or you have no access to this server.`)} what="No account to connect" />
+  {/if}
+  {#if programs.error}<Problem error={programs.error} what="The account owners could not be loaded" again={readPrograms} />{/if}
+  <section class="panel" aria-label={title}>
+    <p class="panel-head text-muted text-sm">
+      {user === null ? "Calls to these MCP servers use your own account." : `Calls to these MCP servers use ${user}'s own account.`}
+    </p>
+    {#if !list.data}
+      <Pending error={list.error} what="accounts" again={read} />
+    {:else if list.data.length === 0}
+      <Empty title="No server requires an account" icon={Plug}>
+        {#if session.may("admin")}To let people use their own accounts, edit a server in the registry and choose “Each caller's own account”.{/if}
+      </Empty>
+    {:else}
+      <ul class="divide-line divide-y">
+        {#each list.data as account (account.server)}
+          <AccountRow {account} rejection={rejections[account.server] ?? account.problem} onconnect={() => connect(account)} ondisconnect={() => (disconnecting = account)} />
+        {/each}
+      </ul>
+    {/if}
+  </section>
+</PageFrame>
 
 {#if connecting}
   {#key connecting.server}

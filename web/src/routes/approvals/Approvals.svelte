@@ -9,6 +9,7 @@
   import type { CallApproval } from "$lib/types";
   import Empty from "../../components/Empty.svelte";
   import Loading from "../../components/Loading.svelte";
+  import PageFrame from "../../components/PageFrame.svelte";
   import Problem from "../../components/Problem.svelte";
   import ApprovalRequest from "./ApprovalRequest.svelte";
 
@@ -35,38 +36,34 @@
 </script>
 
 <svelte:head><title>Approvals · Troupe</title></svelte:head>
-<div class="flex h-full min-h-0 flex-col">
-  <header class="bg-surface px-4 py-3 md:px-6"><h1>Approvals</h1></header>
-  <!-- svelte-ignore a11y_no_noninteractive_tabindex (a scrollable region must be reachable by keyboard) -->
-  <div class="border-line min-h-0 flex-1 overflow-y-auto border-t -outline-offset-2" tabindex="0" role="group" aria-label="Page content">
-    <div class="mx-auto max-w-4xl space-y-4 p-3 md:p-6">
-      {#if approvals.error}<Problem error={approvals.error} what="The approvals could not be loaded" again={approvals.read} />{/if}
-      {#if approvals.data}
-        <section class="panel" aria-label="Waiting for your approval">
-          <div class="panel-head"><h2>Waiting for your approval</h2></div>
-          {#if shown.length === 0}
-            <Empty title="No calls to approve" icon={ShieldCheck}>
-              Access rules can require a person to approve tool calls. The calls that you can approve appear here.
-              {#if session.may("admin")}<a class="link" href="/access/rules" use:link>Add an access rule</a> to require approval.{/if}
-            </Empty>
-          {:else}
-            <div class="divide-line divide-y">
-              {#each shown as approval (approval.id)}<ApprovalRequest {approval} isListed={listed.has(approval.id)} ondecided={decided} />{/each}
-            </div>
-          {/if}
-        </section>
-        {#each groups as { title, items } (title)}
-          {#if items.length > 0}
-            <section class="panel" aria-label={title}>
-              <div class="panel-head"><h2>{title}</h2></div>
-              <div class="divide-line divide-y">{#each items as approval (approval.id)}<ApprovalRequest {approval} />{/each}</div>
-            </section>
-          {/if}
-        {/each}
-        {#if session.may("admin")}<p class="text-muted px-1 text-xs">All decisions are in the <a class="link" href="/access/audit" use:link>audit log</a>.</p>{/if}
-      {:else if !approvals.error}
-        <Loading label="Loading approvals" />
-      {/if}
-    </div>
+<PageFrame title="Approvals" layout="max-w-4xl">
+  <div class="space-y-4">
+    {#if approvals.error}<Problem error={approvals.error} what="The approvals could not be loaded" again={approvals.read} />{/if}
+    {#if approvals.data}
+      <section class="panel" aria-label="Waiting for your approval">
+        <div class="panel-head"><h2>Waiting for your approval</h2></div>
+        {#if shown.length === 0}
+          <Empty title="No calls to approve" icon={ShieldCheck}>
+            Access rules can require a person to approve tool calls. The calls that you can approve appear here.
+            {#if session.may("admin")}<a class="link" href="/access/rules" use:link>Add an access rule</a> to require approval.{/if}
+          </Empty>
+        {:else}
+          <div class="divide-line divide-y">
+            {#each shown as approval (approval.id)}<ApprovalRequest {approval} isListed={listed.has(approval.id)} ondecided={decided} />{/each}
+          </div>
+        {/if}
+      </section>
+      {#each groups as { title, items } (title)}
+        {#if items.length > 0}
+          <section class="panel" aria-label={title}>
+            <div class="panel-head"><h2>{title}</h2></div>
+            <div class="divide-line divide-y">{#each items as approval (approval.id)}<ApprovalRequest {approval} />{/each}</div>
+          </section>
+        {/if}
+      {/each}
+      {#if session.may("admin")}<p class="text-muted px-1 text-xs">All decisions are in the <a class="link" href="/access/audit" use:link>audit log</a>.</p>{/if}
+    {:else if !approvals.error}
+      <Loading label="Loading approvals" />
+    {/if}
   </div>
-</div>
+</PageFrame>

@@ -4,12 +4,11 @@
   import { link, router } from "svelte-spa-router";
   import { accounts, accountsPage } from "$lib/accounts/api";
   import { isConnectedSince } from "$lib/accounts/needed";
-  import { Resource } from "$lib/resource.svelte";
-  import type { ServerAccount } from "$lib/types";
+  import { polled } from "$lib/polled.svelte";
 
   let { servers, askedAt, onagain }: { servers: string[]; askedAt: string; onagain: () => Promise<boolean> } = $props();
 
-  const list = new Resource<ServerAccount[]>();
+  const list = polled(() => null, (signal) => accounts.list(null, { signal }));
   let asking = $state(false);
   const accountAt = (server: string) => list.data?.find((account) => account.server === server);
   const missing = $derived(
@@ -20,11 +19,6 @@
   );
   const chat = $derived(router.location.split("/")[2]);
 
-  read();
-
-  function read() {
-    void list.load((signal) => accounts.list(null, { signal }));
-  }
 
   async function again() {
     asking = true;
@@ -34,7 +28,7 @@
 </script>
 
 <!-- The account may have been connected in another window. -->
-<svelte:window onfocus={read} />
+<svelte:window onfocus={list.read} />
 {#if list.data || list.error}
   <section class="panel space-y-3 p-4 text-sm" aria-label="Account">
     {#each missing as server (server)}

@@ -4,6 +4,7 @@
   import Square from "@lucide/svelte/icons/square";
   import { type Snippet, untrack } from "svelte";
   import { keepDraft, readDraft } from "$lib/chat/drafts";
+  import { modelChoices } from "$lib/chat/models";
   import type { Attachments } from "$lib/documents/attachments.svelte";
   import { count } from "$lib/format";
   import { session } from "$lib/session.svelte";
@@ -121,7 +122,7 @@
         bind:value={text}
         rows="1"
         class="placeholder:text-faint field-sizing-content max-h-56 min-h-9 flex-1 resize-none bg-transparent py-1.5 leading-relaxed outline-none"
-        placeholder="Ask anything"
+        placeholder={modelChoices.data && (modelChoices.data.length > 0 ? "Ask anything" : "Sums, dates, files, tools")}
         aria-label="Message"
         aria-describedby="composer-hint"
         aria-invalid={tooLong || undefined}

@@ -1,11 +1,11 @@
 <script lang="ts">
-  import { link } from "svelte-spa-router";
   import { get } from "$lib/api";
+  import { modelChoices } from "$lib/chat/models";
+  import { manualHref } from "$lib/manual/addresses";
   import { Resource } from "$lib/resource.svelte";
   import { session } from "$lib/session.svelte";
-  import type { LanguageModelStatus, Page } from "$lib/types";
+  import type { Page } from "$lib/types";
   import Logo from "../../components/Logo.svelte";
-  import FirstSteps from "../start/FirstSteps.svelte";
 
   let { onask }: { onask: (text: string) => Promise<boolean> } = $props();
 
@@ -22,8 +22,7 @@
   /** Questions that the connected tools answer. */
   const examples = new Resource<string[]>();
   void examples.load(async (signal) => (await get<Page<string>>("/examples", {}, { signal })).items);
-  const model = new Resource<LanguageModelStatus>();
-  if (session.may("admin")) void model.load((signal) => get<LanguageModelStatus>("/language-model", {}, { signal }));
+  const lacksModel = $derived(modelChoices.data?.length === 0);
 </script>
 
 <div class="min-h-0 flex-1 overflow-y-auto">
@@ -32,7 +31,9 @@
     <div class="space-y-2">
       <h1 class="text-2xl">What would you like to do?</h1>
       <p class="text-muted mx-auto max-w-md leading-relaxed">
-        Ask in your own words. Troupe finds a tool that can answer, and asks you before it changes anything.
+        {#if lacksModel}Without a language model, Troupe understands a fixed set of <a class="link" href={manualHref("reference/sentences")}>English sentences</a>: sums, dates, files, tables and simple requests to a tool.
+        {:else if modelChoices.data}Ask in your own words, and Troupe finds a tool that can answer.{/if}
+        Troupe asks you before it changes anything.
       </p>
     </div>
     <ul class="flex min-h-20 flex-wrap content-start justify-center gap-2">
@@ -40,13 +41,8 @@
         <li><button type="button" class="btn h-auto min-h-9 py-1.5 whitespace-normal" disabled={asking} onclick={() => ask(example)}>{example}</button></li>
       {/each}
     </ul>
-    {#if session.may("admin")}
-      <FirstSteps />
-      {#if model.data && !model.data.connected}
-        <p class="text-muted text-sm">For complex questions and for tasks with several tools, <a class="link" href="/settings" use:link>connect a language model</a>.</p>
-      {/if}
-    {:else}
-      <p class="text-muted text-sm">To use these tools in Claude, Cursor or another program, <a class="link" href="/connect" use:link>connect a client</a>.</p>
+    {#if lacksModel && session.may("admin")}
+      <p class="text-muted text-sm">For questions in your own words and for tasks with several tools, <a class="link" href="#/settings">connect a language model</a>.</p>
     {/if}
   </div>
 </div>

@@ -2,10 +2,11 @@
   import { tabHref } from "$lib/console/addresses";
   import { session } from "$lib/session.svelte";
   import Empty from "../../components/Empty.svelte";
-  import Tabs from "../../components/Tabs.svelte";
+  import PageFrame from "../../components/PageFrame.svelte";
   import NotFound from "../NotFound.svelte";
   import ActorPage from "./actors/ActorPage.svelte";
   import Actors from "./actors/Actors.svelte";
+  import CallPage from "./calls/CallPage.svelte";
   import Calls from "./calls/Calls.svelte";
   import TracePage from "./calls/TracePage.svelte";
   import Events from "./Events.svelte";
@@ -23,29 +24,23 @@
     ["events", { text: "Events", href: "/console/events", page: Events }],
   ]);
 
-  const tab = $derived(params?.tab ?? "overview");
+  // Auditors have the calls alone.
+  const isOperator = session.may("operator");
+  const tabs = [...PAGES.values()].filter(({ page }) => isOperator || page === Calls);
+  const tab = $derived(params?.tab ?? (isOperator ? "overview" : "calls"));
   const id = $derived(params?.id ?? "");
   const page = $derived(PAGES.get(tab));
-  const Item = $derived(id ? { actors: ActorPage, traces: TracePage, nodes: NodePage }[tab] : undefined);
+  const Item = $derived(id ? { actors: ActorPage, calls: CallPage, traces: TracePage, nodes: NodePage }[tab] : undefined);
 </script>
 
 <svelte:head><title>{page?.text ?? "Console"} · Console · Troupe</title></svelte:head>
-{#if !session.may("operator")}
+{#if !isOperator && !(session.readsRecords && tab === "calls")}
   <h1 class="sr-only">Console</h1>
   <Empty title="The console needs the operator role">Ask your administrator for the operator role.</Empty>
 {:else if !page && !Item}
   <NotFound />
 {:else}
-  <div class="flex h-full min-h-0 flex-col">
-    <header class="bg-surface px-2 md:px-6">
-      <h1 class="sr-only">Console</h1>
-      <div class="mt-1"><Tabs tabs={[...PAGES.values()]} query={tabHref("").replace("#/console", "")} label="Console" /></div>
-    </header>
-    <!-- svelte-ignore a11y_no_noninteractive_tabindex (a scrollable region must be reachable by keyboard) -->
-    <div class="border-line min-h-0 flex-1 overflow-y-auto border-t -outline-offset-2" tabindex="0" role="group" aria-label="Page content">
-      <div class="mx-auto max-w-[110rem] space-y-4 p-3 md:p-6">
-        {#if Item}{#key id}<Item {id} />{/key}{:else if page}<page.page />{/if}
-      </div>
-    </div>
-  </div>
+  <PageFrame title="Console" {tabs} query={tabHref("").replace("#/console", "")} isCompact layout="max-w-[110rem] space-y-4">
+    {#if Item}{#key id}<Item {id} />{/key}{:else if page}<page.page />{/if}
+  </PageFrame>
 {/if}

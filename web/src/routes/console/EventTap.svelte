@@ -2,7 +2,6 @@
   // What happens to questions, as it happens: filtered, bounded, and stopped by itself.
   import ChevronRight from "@lucide/svelte/icons/chevron-right";
   import RadioTower from "@lucide/svelte/icons/radio-tower";
-  import { link } from "svelte-spa-router";
   import { now } from "$lib/clock.svelte";
   import { duration, timeOfDay } from "$lib/format";
   import { live } from "$lib/live.svelte";
@@ -50,7 +49,7 @@
     <button type="button" class={["btn", until === null && "btn-primary"]} onclick={() => (until = until === null ? Date.now() + TAP_MS : null)}>{until === null ? "Record events" : "Stop recording"}</button>
   </div>
   {#if found.length === 0}
-    <Empty title={until === null ? "Not recording" : "Waiting for events"} icon={RadioTower}>{until === null ? "Press “Record events” to record each step of all questions for five minutes. Texts, arguments and results appear only for your own questions." : "Each step of all questions appears here. Texts, arguments and results appear only for your own questions."}</Empty>
+    <Empty title={until === null ? "Not recording" : "Waiting for events"} icon={RadioTower}>{until === null ? "Press “Record events” to record each step of all questions for five minutes." : "Each step of all questions appears here."} Texts, arguments and results appear only for your own questions.</Empty>
   {:else}
     <ol class="divide-line divide-y">
       {#each found as { id, event } (id)}
@@ -65,7 +64,7 @@
             </summary>
             <div class="space-y-2 py-2">
               <JsonView value={rest(event)} label={event.event} class="max-h-72" />
-              <p class="text-xs">Trace <a class="link font-mono" href="/console/traces/{event.correlation_id}" use:link>{event.correlation_id}</a></p>
+              <p class="text-xs">Trace <a class="link font-mono" href="#/console/traces/{event.correlation_id}">{event.correlation_id}</a></p>
             </div>
           </details>
         </li>

@@ -12,7 +12,6 @@
   import { ago, count, size } from "$lib/format";
   import { poll } from "$lib/poll";
   import { Resource } from "$lib/resource.svelte";
-  import { scrollable } from "$lib/scrollable";
   import { session } from "$lib/session.svelte";
   import type { Collection, Document, FoundPassage } from "$lib/types";
   import Confirm from "../../components/Confirm.svelte";
@@ -22,6 +21,7 @@
   import Problem from "../../components/Problem.svelte";
   import Search from "../../components/Search.svelte";
   import StatusBadge from "../../components/StatusBadge.svelte";
+  import Table from "../../components/Table.svelte";
   import FileTray from "../chat/FileTray.svelte";
   import Collections from "./Collections.svelte";
   import FoundPassages from "./FoundPassages.svelte";
@@ -92,36 +92,34 @@
             <p>Drop PDF, Office, text, Markdown, HTML, email or image files here, or attach them to a question in the chat.</p>
           </Empty>
         {:else}
-          <div class="scroll-x" {@attach scrollable("Documents")}>
-            <table class="table">
-              <thead><tr><th scope="col">Name</th><th scope="col">Owner</th><th scope="col">Access</th><th scope="col">Status</th><th scope="col" class="num">Pages</th><th scope="col" class="num">Size</th><th scope="col" class="num">Added</th><th scope="col"><span class="sr-only">Actions</span></th></tr></thead>
-              <tbody>
-                {#each list.data.documents as document (document.id)}
-                  {@const collection = collectionNameOf(document)}
-                  {@const owner = document.user ?? document.owner}
-                  <tr>
-                    <td class="max-w-80">
-                      <a class="link block truncate" href="/documents/{document.id}" use:link title={document.name}><bdi>{document.name}</bdi></a>
-                      {#if document.problem}<span class="text-bad block text-xs">{document.problem.detail}</span>{/if}
-                      {#if document.notes}<span class="text-muted block text-xs">{document.notes.join(" ")}</span>{/if}
-                    </td>
-                    <td class="max-w-40 truncate" title={owner}><bdi>{owner}</bdi></td>
-                    <td class="whitespace-nowrap">
-                      {readersOf(document, list.data.collections)}
-                      {#if collection}<span class="text-muted block max-w-48 truncate text-xs" title={collection}>Collection <bdi>{collection}</bdi></span>{/if}
-                    </td>
-                    <td><StatusBadge status={document.status} /></td>
-                    <td class="num">{count(document.pages)}</td>
-                    <td class="num whitespace-nowrap">{size(document.size_bytes)}</td>
-                    <td class="num text-muted whitespace-nowrap">{ago(document.created_at, now())}</td>
-                    <td class="text-right">
-                      {#if mayRemove(document, list.data.collections, session.me)}<button type="button" class="btn btn-small btn-danger" aria-label="Delete {document.name}" onclick={() => (removing = document)}>Delete</button>{/if}
-                    </td>
-                  </tr>
-                {/each}
-              </tbody>
-            </table>
-          </div>
+          <Table label="Documents">
+            <thead><tr><th scope="col">Name</th><th scope="col">Owner</th><th scope="col">Access</th><th scope="col">Status</th><th scope="col" class="num">Pages</th><th scope="col" class="num">Size</th><th scope="col" class="num">Added</th><th scope="col"><span class="sr-only">Actions</span></th></tr></thead>
+            <tbody>
+              {#each list.data.documents as document (document.id)}
+                {@const collection = collectionNameOf(document)}
+                {@const owner = document.user ?? document.owner}
+                <tr>
+                  <td class="max-w-80">
+                    <a class="link block truncate" href="/documents/{document.id}" use:link title={document.name}><bdi>{document.name}</bdi></a>
+                    {#if document.problem}<span class="text-bad block text-xs">{document.problem.detail}</span>{/if}
+                    {#if document.notes}<span class="text-muted block text-xs">{document.notes.join(" ")}</span>{/if}
+                  </td>
+                  <td class="max-w-40 truncate" title={owner}><bdi>{owner}</bdi></td>
+                  <td class="whitespace-nowrap">
+                    {readersOf(document, list.data.collections)}
+                    {#if collection}<span class="text-muted block max-w-48 truncate text-xs" title={collection}>Collection <bdi>{collection}</bdi></span>{/if}
+                  </td>
+                  <td><StatusBadge status={document.status} /></td>
+                  <td class="num">{count(document.pages)}</td>
+                  <td class="num whitespace-nowrap">{size(document.size_bytes)}</td>
+                  <td class="num text-muted whitespace-nowrap">{ago(document.created_at, now())}</td>
+                  <td class="text-right">
+                    {#if mayRemove(document, list.data.collections, session.me)}<button type="button" class="btn btn-small btn-danger" aria-label="Delete {document.name}" onclick={() => (removing = document)}>Delete</button>{/if}
+                  </td>
+                </tr>
+              {/each}
+            </tbody>
+          </Table>
         {/if}
       </section>
       <Collections collections={list.data?.collections ?? []} onchanged={read} />

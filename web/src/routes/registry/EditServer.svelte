@@ -11,7 +11,7 @@
   import { toasts } from "$lib/toasts.svelte";
   import { changeOfToolTimes, type ToolTime, toolTimesOf } from "$lib/tool-times";
   import type { Accounts, ServerDetail, ServerPatch, Sharing } from "$lib/types";
-  import Dialog from "../../components/Dialog.svelte";
+  import FormDialog from "../../components/FormDialog.svelte";
   import Loading from "../../components/Loading.svelte";
   import Managed from "../../components/Managed.svelte";
   import Problem from "../../components/Problem.svelte";
@@ -28,8 +28,7 @@
   /** Owners change neither what runs nor where calls go. */
   const isAdmin = session.may("admin");
   let server = $state.raw<ServerDetail | null>(null);
-  let error = $state<Error | null>(null);
-  let saving = $state(false);
+  let error = $state.raw<Error | null>(null);
   let command = $state("");
   let url = $state("");
   let title = $state("");
@@ -107,11 +106,8 @@
     return url.trim() === "" ? {} : { url: url.trim(), headers };
   }
 
-  async function save(event: SubmitEvent) {
-    event.preventDefault();
+  async function save() {
     if (!server) return;
-    saving = true;
-    error = null;
     const change: ServerPatch = {
       ...(title !== (server.title ?? "") && { title: title.trim() }),
       ...(description !== server.description && { description: description.trim() }),
@@ -127,96 +123,83 @@
       answer_within_ms: answerWithin === (server.operation.answer_within_ms ?? null) ? undefined : (answerWithin ?? 0),
       tool_answer_within_ms: changeOfToolTimes(server.operation.tool_answer_within_ms, toolAnswerTimes),
     };
-    try {
-      await registry.change(name, change);
-      toasts.ok(`${name} saved`);
-      onsaved();
-      onclose();
-    } catch (reason) {
-      error = reason as Error;
-    } finally {
-      saving = false;
-    }
+    await registry.change(name, change);
+    toasts.ok(`${name} saved`);
+    onsaved();
+    onclose();
   }
 </script>
 
-<Dialog title="Edit {name}" {onclose} wide>
-  {#if error && !server}
+<FormDialog title="Edit {name}" {onclose} wide action="Save" disabled={!server || (isAdmin && transport?.type === "grpc" && !isComplete(grpc))} onsubmit={save}>
+  {#if error}
     <Problem {error} />
   {:else if !server}
     <Loading />
   {:else}
-    <form id="{id}-form" class="space-y-5" onsubmit={save}>
-      <Managed table="servers" {name} warns />
-      {#if !isAdmin}
-        <p class="text-muted text-sm">Only administrators change the command, the address, the credentials, the sandbox and the nodes.</p>
-      {:else if transport?.type === "stdio"}
-        <div>
-          <label class="label" for="{id}-command">Command</label>
-          <input id="{id}-command" class="field font-mono text-xs" autocomplete="off" spellcheck="false" required bind:value={command} />
-        </div>
-        <div>
-          <label class="label" for="{id}-cwd">Working directory</label>
-          <input id="{id}-cwd" class="field font-mono text-xs" autocomplete="off" spellcheck="false" placeholder="default: working directory of the node" bind:value={cwd} />
-        </div>
-        <PairFields legend="Environment variables" what="variable" example="API_TOKEN" bind:pairs />
-        <ProcessFields bind:form={process} />
-        <PlacementFields bind:form={placement} />
-      {:else if transport?.type === "grpc"}
-        <GrpcFields bind:form={grpc} hasDescriptors={transport.descriptors !== undefined} />
-        <PairFields legend="gRPC metadata" what="metadata" example="authorization" bind:pairs />
-      {:else}
-        <div>
-          <label class="label" for="{id}-url">{transport?.type === "openapi" ? "Base URL of the API" : "URL"}</label>
-          <input id="{id}-url" class="field font-mono text-xs" type="url" autocomplete="off" required={transport !== undefined} bind:value={url} />
-        </div>
-        <PairFields legend="Headers" what="header" example="Authorization" bind:pairs />
-        {#if transport?.type === "openapi"}
-          <PairFields legend="Credentials for security schemes" what="credential" example="api_key" bind:pairs={credentials} />
-        {/if}
-      {/if}
-      {#if isAdmin}<AccountChoice way={transport?.type === "stdio" ? "command" : transport?.type === "openapi" || transport?.type === "grpc" ? transport.type : "url"} {isPersonal} bind:accounts />{/if}
-      <div class="grid gap-4 sm:grid-cols-2">
-        <div><label class="label" for="{id}-title">Title</label><input id="{id}-title" class="field" autocomplete="off" bind:value={title} /></div>
-        <div><label class="label" for="{id}-description">Description</label><input id="{id}-description" class="field" autocomplete="off" bind:value={description} /></div>
-        <div>
-          <label class="label" for="{id}-labels">Labels</label>
-          <input id="{id}-labels" class="field" autocomplete="off" placeholder="team-a, production" bind:value={labels} />
-        </div>
-        <div>
-          <label class="label" for="{id}-owner">Owner</label>
-          <input id="{id}-owner" class="field" autocomplete="off" required={server.owner !== ""} bind:value={owner} />
-        </div>
-        <div>
-          <label class="label" for="{id}-timeout">Call timeout (ms)</label>
-          <input id="{id}-timeout" class="field tabular-nums" type="number" min="1" step="1" placeholder="default" bind:value={timeout} />
-        </div>
-        <div>
-          <label class="label" for="{id}-start">Start timeout (ms), including installation</label>
-          <input id="{id}-start" class="field tabular-nums" type="number" min="1" step="1" placeholder="default" bind:value={startTimeout} />
-        </div>
-        <div>
-          <label class="label" for="{id}-answer">Answer within (ms); longer calls continue</label>
-          <input id="{id}-answer" class="field tabular-nums" type="number" min="1" step="1" placeholder="off" bind:value={answerWithin} />
-        </div>
-        <div>
-          <label class="label" for="{id}-calls">Maximum concurrent calls per connection</label>
-          <input id="{id}-calls" class="field tabular-nums" type="number" min="1" step="1" placeholder="default" bind:value={callsMax} />
-        </div>
-        {#if isAdmin && transport?.type !== "openapi" && transport?.type !== "grpc" && !isPersonal && accounts === "shared"}
-          <div>
-            <label class="label" for="{id}-sharing">{transport?.type === "stdio" ? "Process sharing" : "Connection sharing"}</label>
-            <select id="{id}-sharing" class="field" bind:value={sharing}>{#if server && sharingOf(server) === ""}<option value="">Default</option>{/if}{#each Object.entries(SHARING) as [value, text] (value)}<option {value}>{text}</option>{/each}</select>
-          </div>
-        {/if}
+    <Managed table="servers" {name} warns />
+    {#if !isAdmin}
+      <p class="text-muted text-sm">Only administrators change the command, the address, the credentials, the sandbox and the nodes.</p>
+    {:else if transport?.type === "stdio"}
+      <div>
+        <label class="label" for="{id}-command">Command</label>
+        <input id="{id}-command" class="field font-mono text-xs" autocomplete="off" spellcheck="false" required bind:value={command} />
       </div>
-      <ToolTimes {tools} what="Timeout" bind:times={toolTimes} />
-      <ToolTimes {tools} what="Answer time" bind:times={toolAnswerTimes} />
-      {#if error}<Problem {error} />{/if}
-    </form>
+      <div>
+        <label class="label" for="{id}-cwd">Working directory</label>
+        <input id="{id}-cwd" class="field font-mono text-xs" autocomplete="off" spellcheck="false" placeholder="default: working directory of the node" bind:value={cwd} />
+      </div>
+      <PairFields legend="Environment variables" what="variable" example="API_TOKEN" bind:pairs />
+      <ProcessFields bind:form={process} />
+      <PlacementFields bind:form={placement} />
+    {:else if transport?.type === "grpc"}
+      <GrpcFields bind:form={grpc} hasDescriptors={transport.descriptors !== undefined} />
+      <PairFields legend="gRPC metadata" what="metadata" example="authorization" bind:pairs />
+    {:else}
+      <div>
+        <label class="label" for="{id}-url">{transport?.type === "openapi" ? "Base URL of the API" : "URL"}</label>
+        <input id="{id}-url" class="field font-mono text-xs" type="url" autocomplete="off" required={transport !== undefined} bind:value={url} />
+      </div>
+      <PairFields legend="Headers" what="header" example="Authorization" bind:pairs />
+      {#if transport?.type === "openapi"}
+        <PairFields legend="Credentials for security schemes" what="credential" example="api_key" bind:pairs={credentials} />
+      {/if}
+    {/if}
+    {#if isAdmin}<AccountChoice way={transport?.type === "stdio" ? "command" : transport?.type === "openapi" || transport?.type === "grpc" ? transport.type : "url"} {isPersonal} bind:accounts />{/if}
+    <div class="grid gap-4 sm:grid-cols-2">
+      <div><label class="label" for="{id}-title">Title</label><input id="{id}-title" class="field" autocomplete="off" bind:value={title} /></div>
+      <div><label class="label" for="{id}-description">Description</label><input id="{id}-description" class="field" autocomplete="off" bind:value={description} /></div>
+      <div>
+        <label class="label" for="{id}-labels">Labels</label>
+        <input id="{id}-labels" class="field" autocomplete="off" placeholder="team-a, production" bind:value={labels} />
+      </div>
+      <div>
+        <label class="label" for="{id}-owner">Owner</label>
+        <input id="{id}-owner" class="field" autocomplete="off" required={server.owner !== ""} bind:value={owner} />
+      </div>
+      <div>
+        <label class="label" for="{id}-timeout">Call timeout (ms)</label>
+        <input id="{id}-timeout" class="field tabular-nums" type="number" min="1" step="1" placeholder="default" bind:value={timeout} />
+      </div>
+      <div>
+        <label class="label" for="{id}-start">Start timeout (ms), including installation</label>
+        <input id="{id}-start" class="field tabular-nums" type="number" min="1" step="1" placeholder="default" bind:value={startTimeout} />
+      </div>
+      <div>
+        <label class="label" for="{id}-answer">Answer within (ms); longer calls continue</label>
+        <input id="{id}-answer" class="field tabular-nums" type="number" min="1" step="1" placeholder="off" bind:value={answerWithin} />
+      </div>
+      <div>
+        <label class="label" for="{id}-calls">Maximum concurrent calls per connection</label>
+        <input id="{id}-calls" class="field tabular-nums" type="number" min="1" step="1" placeholder="default" bind:value={callsMax} />
+      </div>
+      {#if isAdmin && transport?.type !== "openapi" && transport?.type !== "grpc" && !isPersonal && accounts === "shared"}
+        <div>
+          <label class="label" for="{id}-sharing">{transport?.type === "stdio" ? "Process sharing" : "Connection sharing"}</label>
+          <select id="{id}-sharing" class="field" bind:value={sharing}>{#if server && sharingOf(server) === ""}<option value="">Default</option>{/if}{#each Object.entries(SHARING) as [value, text] (value)}<option {value}>{text}</option>{/each}</select>
+        </div>
+      {/if}
+    </div>
+    <ToolTimes {tools} what="Timeout" bind:times={toolTimes} />
+    <ToolTimes {tools} what="Answer time" bind:times={toolAnswerTimes} />
   {/if}
-  {#snippet footer()}
-    <button type="button" class="btn" onclick={onclose}>Cancel</button>
-    <button type="submit" form="{id}-form" class="btn btn-primary" disabled={saving || !server || (isAdmin && transport?.type === "grpc" && !isComplete(grpc))}>{saving ? "Saving …" : "Save"}</button>
-  {/snippet}
-</Dialog>
+</FormDialog>

@@ -1,6 +1,6 @@
 <script lang="ts">
   import { session } from "$lib/session.svelte";
-  import Tabs from "../../components/Tabs.svelte";
+  import PageFrame from "../../components/PageFrame.svelte";
   import CatalogPage from "../catalog/CatalogPage.svelte";
   import NotFound from "../NotFound.svelte";
   import SecretList from "./SecretList.svelte";
@@ -24,16 +24,7 @@
 
 <svelte:head><title>{page?.text ?? "Registry"} · Registry · Troupe</title></svelte:head>
 {#if page && session.may(page.role)}
-  <div class="flex h-full min-h-0 flex-col">
-    <header class="bg-surface px-4 pt-3 md:px-6">
-      <h1>Registry</h1>
-      <div class="mt-1"><Tabs {tabs} label="Registry" /></div>
-    </header>
-    <!-- svelte-ignore a11y_no_noninteractive_tabindex (a scrollable region must be reachable by keyboard) -->
-    <div class="border-line min-h-0 flex-1 overflow-y-auto border-t -outline-offset-2" tabindex="0" role="group" aria-label="Page content">
-      <div class="mx-auto max-w-[96rem] p-3 md:p-6"><page.page /></div>
-    </div>
-  </div>
+  <PageFrame title="Registry" {tabs}><page.page /></PageFrame>
 {:else}
   <NotFound />
 {/if}

@@ -4,29 +4,30 @@
   import Plus from "@lucide/svelte/icons/plus";
   import Server from "@lucide/svelte/icons/server";
   import Terminal from "@lucide/svelte/icons/terminal";
-  import { link, push } from "svelte-spa-router";
+  import { push } from "svelte-spa-router";
   import { get } from "$lib/api";
   import { now } from "$lib/clock.svelte";
+  import { PERIODS_S, serverHref } from "$lib/console/addresses";
   import { cluster } from "$lib/console/cluster.svelte";
-  import { ago, count, duration, percent, plural } from "$lib/format";
+  import { withoutResult } from "$lib/console/series";
+  import { ago, count, duration, plural } from "$lib/format";
   import { live } from "$lib/live.svelte";
-  import { isBuiltIn, protocolOf, registry, startText, statusOf } from "$lib/registry";
+  import { descriptionOf, isBuiltIn, protocolOf, registry, startText, statusOf } from "$lib/registry";
   import { polled } from "$lib/polled.svelte";
-  import { param, setParams } from "$lib/query";
+  import { addsFromAddress, param, setParams } from "$lib/query";
   import { Resource } from "$lib/resource.svelte";
-  import { scrollable } from "$lib/scrollable";
   import { session } from "$lib/session.svelte";
   import type { Sort } from "$lib/sort";
   import { toasts } from "$lib/toasts.svelte";
-  import type { HealthStatus, LiveEvent, NodeStatus, Page, ServerSummary } from "$lib/types";
+  import type { CallHistory, LiveEvent, NodeStatus, Page, ServerSummary } from "$lib/types";
   import Empty from "../../components/Empty.svelte";
-  import Loading from "../../components/Loading.svelte";
   import Managed from "../../components/Managed.svelte";
   import Menu from "../../components/Menu.svelte";
-  import Problem from "../../components/Problem.svelte";
+  import Pending from "../../components/Pending.svelte";
   import QuerySearch from "../../components/QuerySearch.svelte";
   import SortHead from "../../components/SortHead.svelte";
   import StatusBadge from "../../components/StatusBadge.svelte";
+  import Table from "../../components/Table.svelte";
   import AddServer from "./AddServer.svelte";
   import EditServer from "./EditServer.svelte";
   import RemoveServer from "./RemoveServer.svelte";
@@ -34,7 +35,7 @@
 
   const PAGE_SIZE = 100;
   const RELOAD_PAUSE_MS = 400;
-  const STATUSES: HealthStatus[] = ["online", "degraded", "offline", "testing", "disabled"];
+  const STATUSES = ["online", "failing", "degraded", "offline", "testing", "disabled"] as const;
 
   const asked = $derived(param("search").trim());
   const filter = $derived(STATUSES.find((status) => status === param("status")) ?? null);
@@ -47,7 +48,7 @@
   const page = new Resource<Page<ServerSummary>>();
   const query = $derived({
     search: asked,
-    status: filter ?? undefined,
+    status: filter === "failing" ? undefined : (filter ?? undefined),
     // A search ranks by fit unless another order was asked for.
     sort: asked && sort.column === "status" && !sort.descending ? undefined : `${sort.descending ? "-" : ""}${sort.column}`,
     limit: PAGE_SIZE,
@@ -55,13 +56,31 @@
   let switching = $state.raw<{ name: string; enabled: boolean } | null>(null);
   const mayEdit = $derived(session.may("admin"));
   const status = polled(2_000, async (signal) => (session.may("operator") ? get<NodeStatus>("/status", undefined, { signal }) : undefined));
-  const counts = $derived(status.data?.servers);
+  const history = polled(30_000, async (signal) => (session.may("operator") ? get<CallHistory>("/call-history", { period_s: PERIODS_S["24h"] }, { signal }) : undefined));
+  const calls = $derived(history.data && new Map(history.data.servers.map((group) => [group.name, group])));
+  // The node counts and filters by health checks, which a failing server passes.
+  const counts = $derived.by(() => {
+    if (!status.data) return undefined;
+    const failing = [...cluster.servers.values()].filter((server) => statusOf(server) === "failing");
+    const counts = { ...status.data.servers, failing: failing.length };
+    for (const { status } of failing) counts[status] = Math.max(0, counts[status] - 1);
+    return counts;
+  });
+  const shown = $derived((page.data?.items ?? []).filter((server) => !filter || (cluster.stateOf(server) === "failing") === (filter === "failing")));
 
   $effect(() => read(query));
   $effect(() => live.on("servers", heard, () => read(query)));
 
   function read(asking: typeof query) {
-    void page.load((signal) => registry.list(asking, { signal }));
+    const needsAll = filter === "failing";
+    void page.load(async (signal) => {
+      let found = await registry.list(asking, { signal });
+      while (needsAll && found.next_cursor) {
+        const next = await registry.list({ ...asking, cursor: found.next_cursor }, { signal });
+        found = { ...next, items: [...found.items, ...next.items] };
+      }
+      return found;
+    });
   }
 
   // A line that shows is changed in place, so that nothing jumps under the pointer; a new one is fetched in its place.
@@ -70,9 +89,8 @@
     page.update((current) => {
       if (!current) return current;
       if (event.topic === "server") {
-        const server = event.server;
-        const index = current.items.findIndex((item) => item.name === server.name);
-        if (index >= 0) return { ...current, items: current.items.with(index, server) };
+        const known = current.items.find(({ name }) => name === event.server.name);
+        if (known) return { ...current, items: current.items.map((item) => (item === known ? { ...event.server, is_failing: known.is_failing } : item)) };
       }
       if (event.topic === "server_removed") {
         const items = current.items.filter((item) => item.name !== event.name);
@@ -99,8 +117,6 @@
       loadingMore = false;
     }
   }
-
-  const address = (name: string) => `/registry/servers/${encodeURIComponent(name)}`;
 </script>
 
 <div class="mb-4 flex flex-wrap items-center gap-3">
@@ -116,78 +132,76 @@
     {/each}
   </div>
   {#if mayEdit}
-    <button type="button" class="btn btn-primary ml-auto" onclick={() => (adding = true)}><Plus class="size-4" aria-hidden="true" />Add server</button>
+    <button type="button" class="btn btn-primary ml-auto" onclick={() => (adding = true)} {@attach addsFromAddress}><Plus class="size-4" aria-hidden="true" />Add server</button>
   {/if}
 </div>
 
 <section class="panel" aria-label="Servers" aria-busy={page.loading}>
-  {#if page.error && !page.data}
-    <div class="p-4"><Problem error={page.error} what="The servers could not be loaded" again={() => read(query)} /></div>
-  {:else if !page.data}
-    <Loading label="Loading servers" />
-  {:else if page.data.items.length === 0 && (asked || filter)}
+  {#if !page.data}
+    <Pending error={page.error} what="servers" again={() => read(query)} />
+  {:else if shown.length === 0 && !page.data.next_cursor && (asked || filter)}
     <Empty title="No matching servers" icon={Server}>
       Try other search terms, or <button type="button" class="link" onclick={() => setParams({ search: "", status: "" })}>show all</button>.
     </Empty>
   {:else}
-    <div class="scroll-x" {@attach scrollable("Servers")}>
-      <table class="table">
-        <caption class="sr-only">{plural(page.data.total, "server")}</caption>
-        <thead>
+    {@const total = plural(page.data.total - page.data.items.length + shown.length, "server")}
+    <Table label="Servers" caption={total}>
+      <thead>
+        <tr>
+          <SortHead column="status" text="Status" bind:sort class="w-28" />
+          <SortHead column="name" text="Server" bind:sort />
+          <th scope="col" class="hidden lg:table-cell">Endpoint</th>
+          <th scope="col" class="hidden xl:table-cell">Protocol</th>
+          <th scope="col" class="num hidden sm:table-cell">Tools</th>
+          {#if calls}<th scope="col" class="num hidden sm:table-cell">Calls 24 h</th><th scope="col" class="num hidden sm:table-cell">Without result</th>{/if}
+          <SortHead column="latency" text="Health check" bind:sort number class="hidden md:table-cell" />
+          <SortHead column="last_active" text="Last response" bind:sort number class="hidden md:table-cell" />
+          <th scope="col"><span class="sr-only">Actions</span></th>
+        </tr>
+      </thead>
+      <tbody>
+        {#each shown as server (server.name)}
+          {@const group = calls?.get(server.name)}
+          {@const missed = group ? withoutResult(group) : 0}
           <tr>
-            <SortHead column="status" text="Status" bind:sort class="w-28" />
-            <SortHead column="name" text="Server" bind:sort />
-            <th scope="col" class="hidden lg:table-cell">Endpoint</th>
-            <th scope="col" class="hidden xl:table-cell">Protocol</th>
-            <th scope="col" class="num hidden sm:table-cell">Tools</th>
-            <SortHead column="latency" text="Health check" bind:sort number class="hidden md:table-cell" />
-            <SortHead column="uptime" text="Uptime 24 h" bind:sort number class="hidden lg:table-cell" />
-            <SortHead column="last_active" text="Last response" bind:sort number class="hidden md:table-cell" />
-            <th scope="col"><span class="sr-only">Actions</span></th>
-          </tr>
-        </thead>
-        <tbody>
-          {#each page.data.items as server (server.name)}
-            <tr>
-              <td><StatusBadge status={cluster.isFailing(server.name) ? "failing" : statusOf(server)} detail={server.last_error} /></td>
-              <td class="w-full max-w-0 min-w-40 lg:w-[40%]">
-                <span class="flex items-center gap-2"><a href={address(server.name)} use:link class="hover:text-accent grow truncate font-medium">{server.title || server.name}</a><Managed table="servers" name={server.name} /></span>
-                <span class="text-muted block truncate text-xs" title={server.description}>
-                  {server.starting ? startText(server.starting, now()) : server.description || server.name}
+            <td><StatusBadge status={cluster.stateOf(server)} detail={server.last_error} /></td>
+            <td class="w-full max-w-0 min-w-40 lg:w-[40%]">
+              <span class="flex items-center gap-2"><a href={serverHref(server.name)} class="hover:text-accent grow truncate font-medium">{server.title || server.name}</a><Managed table="servers" name={server.name} /></span>
+              <span class="text-muted block truncate text-xs" title={descriptionOf(server)}>
+                {server.starting ? startText(server.starting, now()) : descriptionOf(server) || (server.title && server.title !== server.name ? server.name : "")}
+              </span>
+            </td>
+            <td class="hidden max-w-72 lg:table-cell">
+              {#if server.endpoint}
+                <span class="text-muted flex items-center gap-2 text-xs" title={server.endpoint}>
+                  {#if server.transport === "stdio"}<Terminal class="size-3.5 shrink-0" aria-label="Command" />{:else}<Globe class="size-3.5 shrink-0" aria-label="URL" />{/if}
+                  <code class="truncate font-mono">{server.endpoint}</code>
                 </span>
-              </td>
-              <td class="hidden max-w-72 lg:table-cell">
-                {#if server.endpoint}
-                  <span class="text-muted flex items-center gap-2 text-xs" title={server.endpoint}>
-                    {#if server.transport === "stdio"}<Terminal class="size-3.5 shrink-0" aria-label="Command" />{:else}<Globe class="size-3.5 shrink-0" aria-label="URL" />{/if}
-                    <code class="truncate font-mono">{server.endpoint}</code>
-                  </span>
-                {:else}<span class="text-faint text-xs">{isBuiltIn(server) ? "built in" : "not set up"}</span>{/if}
-              </td>
-              <td class="hidden text-xs whitespace-nowrap xl:table-cell">{protocolOf(server.era)}</td>
-              <td class="num hidden sm:table-cell">{count(server.tools_count)}</td>
-              <td class="num hidden md:table-cell">{duration(server.latency_ms)}</td>
-              <td class="num hidden lg:table-cell">{percent(server.uptime_24h)}</td>
-              <td class="num text-muted hidden whitespace-nowrap md:table-cell">{ago(server.last_active, now())}</td>
-              <td class="w-10">
-                <Menu label="Actions for {server.name}" triggerClass="btn btn-quiet btn-small btn-icon">
-                  {#snippet trigger()}<EllipsisVertical class="size-4" aria-hidden="true" />{/snippet}
-                  {#snippet children(close)}
-                    {@const item = "btn btn-quiet w-full justify-start"}
-                    <button type="button" class={item} onclick={() => push(address(server.name))}>View</button>
-                    {#if mayEdit && !isBuiltIn(server)}
-                      <button type="button" class={item} onclick={() => (close(), (editing = server.name))}>Edit</button>
-                      <button type="button" class={item} onclick={() => (close(), (switching = { name: server.name, enabled: !server.enabled }))}>{server.enabled ? "Disable" : "Enable"}</button>
-                      <button type="button" class="{item} text-bad" onclick={() => (close(), (removing = server.name))}>Remove</button>
-                    {/if}
-                  {/snippet}
-                </Menu>
-              </td>
-            </tr>
-          {/each}
-        </tbody>
-      </table>
-    </div>
+              {:else}<span class="text-faint text-xs">{isBuiltIn(server) ? "built in" : "not set up"}</span>{/if}
+            </td>
+            <td class="hidden text-xs whitespace-nowrap xl:table-cell">{protocolOf(server.era)}</td>
+            <td class="num hidden sm:table-cell">{count(server.tools_count)}</td>
+            {#if calls}<td class="num hidden sm:table-cell">{count(group?.calls ?? 0)}</td><td class={["num hidden sm:table-cell", missed > 0 && "text-bad font-semibold"]}>{count(missed)}</td>{/if}
+            <td class="num hidden md:table-cell">{duration(server.latency_ms)}</td>
+            <td class="num text-muted hidden whitespace-nowrap md:table-cell">{ago(server.last_active, now())}</td>
+            <td class="w-10">
+              <Menu label="Actions for {server.name}" triggerClass="btn btn-quiet btn-small btn-icon">
+                {#snippet trigger()}<EllipsisVertical class="size-4" aria-hidden="true" />{/snippet}
+                {#snippet children(close)}
+                  {@const item = "btn btn-quiet w-full justify-start"}
+                  <button type="button" class={item} onclick={() => push(serverHref(server.name).slice(1))}>View</button>
+                  {#if mayEdit && !isBuiltIn(server)}
+                    <button type="button" class={item} onclick={() => (close(), (editing = server.name))}>Edit</button>
+                    <button type="button" class={item} onclick={() => (close(), (switching = { name: server.name, enabled: !server.enabled }))}>{server.enabled ? "Disable" : "Enable"}</button>
+                    <button type="button" class="{item} text-bad" onclick={() => (close(), (removing = server.name))}>Remove</button>
+                  {/if}
+                {/snippet}
+              </Menu>
+            </td>
+          </tr>
+        {/each}
+      </tbody>
+    </Table>
     {#if !asked && !filter && page.data.items.every(isBuiltIn)}
       <Empty title="No servers added yet" icon={Server}>
         {#if mayEdit}Install an MCP server from the <a class="link" href="#/registry/catalog">catalogue</a>, add one by its URL or command, or import the configuration of an MCP client.
@@ -195,7 +209,7 @@
       </Empty>
     {/if}
     <footer class="border-line text-muted flex items-center justify-between gap-3 border-t px-4 py-2 text-xs">
-      <span aria-live="polite">{count(page.data.items.length)} of {plural(page.data.total, "server")}</span>
+      <span aria-live="polite">{count(shown.length)} of {total}</span>
       {#if page.data.next_cursor}<button type="button" class="btn btn-small" disabled={loadingMore} onclick={more}>{loadingMore ? "Loading …" : "Show more"}</button>{/if}
     </footer>
   {/if}

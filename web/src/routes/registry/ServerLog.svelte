@@ -2,35 +2,22 @@
   import ScrollText from "@lucide/svelte/icons/scroll-text";
   import { now } from "$lib/clock.svelte";
   import { timeOrMoment } from "$lib/format";
-  import { poll } from "$lib/poll";
+  import { polled } from "$lib/polled.svelte";
   import { registry } from "$lib/registry";
-  import { Resource } from "$lib/resource.svelte";
-  import type { LogLine } from "$lib/types";
   import Empty from "../../components/Empty.svelte";
-  import Loading from "../../components/Loading.svelte";
-  import Problem from "../../components/Problem.svelte";
+  import Pending from "../../components/Pending.svelte";
   import Search from "../../components/Search.svelte";
 
   let { name }: { name: string } = $props();
 
   const REFRESH_MS = 3000;
   const PAGE_LINES = 200;
-  const log = new Resource<LogLine[]>();
+  const log = polled(() => (following ? REFRESH_MS : null), (signal) => registry.log(name, { signal }));
   let search = $state("");
   let following = $state(true);
   let shown = $state(PAGE_LINES);
 
   const newest = $derived((log.data ?? []).toReversed().filter((line) => line.text.toLowerCase().includes(search.trim().toLowerCase())));
-
-  $effect(() => {
-    read();
-    if (!following) return;
-    return poll(REFRESH_MS, read, log);
-  });
-
-  function read() {
-    void log.load((signal) => registry.log(name, { signal }));
-  }
 </script>
 
 <section class="panel" aria-label="Log">
@@ -40,10 +27,8 @@
     <Search bind:value={search} label="Filter log lines" class="ml-auto w-56" />
     <button type="button" class="btn" onclick={() => (following = !following)}>{following ? "Pause updates" : "Resume updates"}</button>
   </div>
-  {#if log.error && !log.data}
-    <div class="p-4"><Problem error={log.error} again={read} /></div>
-  {:else if !log.data}
-    <Loading />
+  {#if !log.data}
+    <Pending error={log.error} again={log.read} />
   {:else if newest.length === 0}
     <Empty title={search ? "No matching lines" : "No output yet"} icon={ScrollText} />
   {:else}

@@ -1,46 +1,35 @@
 <script lang="ts">
-  import { link } from "svelte-spa-router";
   import { accountsPage } from "$lib/accounts/api";
   import { renewalWarning } from "$lib/accounts/login";
   import { errorHref } from "$lib/manual/addresses";
   import { now } from "$lib/clock.svelte";
   import { ago, count, duration, moment, percent } from "$lib/format";
-  import { poll } from "$lib/poll";
-  import { isBuiltIn, protocolOf, registry, SHARING } from "$lib/registry";
-  import { Resource } from "$lib/resource.svelte";
+  import { polled } from "$lib/polled.svelte";
+  import { descriptionOf, isBuiltIn, protocolOf, registry, SHARING } from "$lib/registry";
   import { session } from "$lib/session.svelte";
-  import type { HealthHistory, ServerDetail, ServerLoginState, VirtualSummary } from "$lib/types";
+  import type { ServerDetail } from "$lib/types";
   import { virtualServers } from "$lib/virtual/api";
+  import CopyBox from "../../components/CopyBox.svelte";
+  import Values from "../../components/Values.svelte";
+  import Attention from "../console/Attention.svelte";
+  import CallList from "../console/calls/CallList.svelte";
   import ServerCalls from "../console/calls/ServerCalls.svelte";
   import PlacementPanel from "./placement/PlacementPanel.svelte";
   import SandboxPanel from "./SandboxPanel.svelte";
+  import ServerAccess from "./ServerAccess.svelte";
   import UptimeBar from "./UptimeBar.svelte";
 
   let { server, onmoved }: { server: ServerDetail; onmoved: () => void } = $props();
 
-  const REFRESH_MS = 15_000;
-  const fresh = new Resource<HealthHistory>();
-  const history = $derived(fresh.data ?? server.history);
+  /** Of its own, so that other changes of the server cause no request. */
+  const name = $derived(server.name);
   const transport = $derived(server.operation.transport);
-
-  $effect(() => {
-    const name = server.name;
-    return poll(REFRESH_MS, () => fresh.load((signal) => registry.history(name, { signal })), fresh);
-  });
-
-  const login = new Resource<ServerLoginState>();
-  /** A name, so that other changes of the server cause no request. */
-  const loginAt = $derived(transport && transport.type !== "stdio" && !isBuiltIn(server) && session.may("operator") ? server.name : null);
+  const mayHaveLogin = $derived(transport && transport.type !== "stdio" && !isBuiltIn(server) && session.may("operator"));
+  const fresh = polled(15_000, (signal) => registry.history(name, { signal }));
+  const login = polled(() => null, async (signal) => (mayHaveLogin ? registry.login(name, { signal }) : undefined));
+  const virtual = polled(() => null, () => virtualServers.list());
+  const history = $derived(fresh.data ?? server.history);
   const usesLogin = $derived(login.data?.received_at_s !== undefined || server.health.last_error_code === "T3013");
-
-  $effect(() => {
-    const name = loginAt;
-    login.clear();
-    if (name) void login.load((signal) => registry.login(name, { signal }));
-  });
-
-  const virtual = new Resource<{ items: VirtualSummary[] }>();
-  void virtual.load(() => virtualServers.list());
   const facts = $derived(
     [
       ["Name", server.name],
@@ -66,8 +55,18 @@
       ["Timeouts per tool", Object.entries(server.operation.tool_timeouts_ms ?? {}).map(([tool, ms]) => `${tool} ${duration(ms)}`).join(", ")],
       ["Added", moment(server.created_at)],
       ["Last changed", moment(server.updated_at)],
-    ].filter(([, value]) => value),
+    ].flatMap(([name, value]) => (value ? { name: String(name), value } : [])),
   );
+  const connection = $derived.by(() => {
+    if (transport?.type === "stdio") return { target: [transport.command, ...transport.args].join(" "), about: transport.cwd && `Working directory: ${transport.cwd}` };
+    if (transport?.type === "openapi") {
+      const { url, notes } = transport.document;
+      return { target: transport.base_url, about: `HTTP API, described by an OpenAPI document${url ? `, fetched from ${url}` : ""}`, notes, source: "OpenAPI document" };
+    }
+    if (transport?.type !== "grpc") return transport && { target: transport.url };
+    const about = `gRPC service, described by ${transport.descriptors ? "its descriptors" : "server reflection"}`;
+    return { target: transport.url, about, notes: transport.descriptors?.notes, source: "gRPC service" };
+  });
   const sealed = $derived.by(() => {
     if (transport?.type === "stdio") return Object.entries(transport.env);
     if (transport?.type === "openapi") return Object.entries({ ...transport.headers, ...transport.security });
@@ -75,17 +74,26 @@
   });
 </script>
 
-{#if server.description}<p class="text-muted mb-4 px-1 text-sm leading-relaxed">{server.description}</p>{/if}
+<Attention server={server.name} />
 {#if server.last_error && server.status !== "online"}
-  <div class="bg-bad-soft border-bad/40 mb-4 rounded-xl border p-4 text-sm">
+  <div class="bg-bad-soft border-bad/40 rounded-xl border p-4 text-sm">
     <p class="font-semibold">Last error <span class="text-muted font-normal">{ago(server.health.last_error_at, now())}</span></p>
     <p class="mt-1 break-words">{server.last_error}</p>
     {#if server.health.last_error_code}<a class="link text-xs" href={errorHref(server.health.last_error_code)} target="_blank" rel="noreferrer">About error {server.health.last_error_code}</a>{/if}
   </div>
 {/if}
-{#if session.may("operator")}<div class="mb-4 space-y-4"><ServerCalls name={server.name} /></div>{/if}
+<div class="flex flex-wrap items-center gap-x-3 gap-y-2">
+  <p class="text-muted flex-1 basis-72 px-1 text-sm leading-relaxed empty:basis-0">{descriptionOf(server)}</p>
+  <span class="eyebrow">Address for clients</span><CopyBox text={session.addressOf(`/mcp/servers/${server.name}`)} label="Copy address" />
+</div>
+{#if session.may("operator")}
+  <ServerCalls name={server.name} />
+{:else if session.readsRecords}
+  <div class="panel overflow-hidden"><CallList conditions={{ server: name }} limit={5} /></div>
+{/if}
 <div class="grid grid-cols-1 gap-4 xl:grid-cols-3">
   <div class="space-y-4 xl:col-span-2">
+    {#if server.enabled && (session.readsRecords || session.manages([server.name]))}<ServerAccess name={server.name} />{/if}
     <section class="panel">
       <div class="panel-head"><h2>Health checks</h2><span class="text-muted text-xs">{percent(server.uptime_24h)} up in the last 24 hours; the last check took {duration(server.latency_ms)}</span></div>
       <div class="p-3"><UptimeBar slots={history.slots} /></div>
@@ -93,32 +101,17 @@
     <section class="panel">
       <div class="panel-head"><h2>Connection</h2></div>
       <div class="space-y-3 p-4 text-sm">
-        {#if transport?.type === "stdio"}
-          <code class="bg-sunken border-line block break-words whitespace-pre-wrap rounded-lg border p-2 font-mono text-xs">{[transport.command, ...transport.args].join(" ")}</code>
-          {#if transport.cwd}<p class="text-muted text-xs">Working directory: <code class="font-mono">{transport.cwd}</code></p>{/if}
-        {:else if transport?.type === "openapi"}
-          <code class="bg-sunken border-line block break-words whitespace-pre-wrap rounded-lg border p-2 font-mono text-xs">{transport.base_url}</code>
-          <p class="text-muted text-xs">HTTP API, described by an OpenAPI document{#if transport.document.url}, fetched from <code class="font-mono break-all">{transport.document.url}</code>{/if}</p>
-          {#if transport.document.notes?.length}
-            <ul class="text-muted list-disc pl-5 text-xs" aria-label="Notes on the OpenAPI document">
-              {#each transport.document.notes as note (note)}<li class="break-words">{note}</li>{/each}
-            </ul>
+        {#if connection}
+          <code class="bg-sunken border-line block break-words whitespace-pre-wrap rounded-lg border p-2 font-mono text-xs">{connection.target}</code>
+          {#if connection.about}<p class="text-muted text-xs wrap-anywhere">{connection.about}</p>{/if}
+          {#if connection.notes?.length}
+            <ul class="text-muted list-disc pl-5 text-xs" aria-label="Notes on the {connection.source}">{#each connection.notes as note (note)}<li class="break-words">{note}</li>{/each}</ul>
           {/if}
-        {:else if transport?.type === "grpc"}
-          <code class="bg-sunken border-line block break-words whitespace-pre-wrap rounded-lg border p-2 font-mono text-xs">{transport.url}</code>
-          <p class="text-muted text-xs">gRPC service, described by {transport.descriptors ? "its descriptors" : "server reflection"}</p>
-          {#if transport.descriptors?.notes?.length}
-            <ul class="text-muted list-disc pl-5 text-xs" aria-label="Notes on the gRPC service">
-              {#each transport.descriptors.notes as note (note)}<li class="break-words">{note}</li>{/each}
-            </ul>
-          {/if}
-        {:else if transport}
-          <code class="bg-sunken border-line block break-words whitespace-pre-wrap rounded-lg border p-2 font-mono text-xs">{transport.url}</code>
         {:else}
           <p class="text-muted">{isBuiltIn(server) ? "Built into Troupe." : server.endpoint ?? "Not set up yet. Edit the server to enter its URL or command."}</p>
         {/if}
         {#if server.operation.accounts === "personal"}
-          <p class="text-muted text-xs">Each caller uses their own account. <a class="link" href={accountsPage({ connect: server.name })} use:link>Connect your account</a></p>
+          <p class="text-muted text-xs">Each caller uses their own account. <a class="link" href="#{accountsPage({ connect: server.name })}">Connect your account</a></p>
         {/if}
         {#if sealed.length > 0}
           <dl class="space-y-1 text-xs">
@@ -135,11 +128,7 @@
     {#if server.placement}<PlacementPanel name={server.name} placement={server.placement} {onmoved} />{/if}
     <section class="panel">
       <div class="panel-head"><h2>Details</h2></div>
-      <dl class="divide-line divide-y px-4 text-sm">
-        {#each facts as [term, value] (term)}
-          <div class="flex justify-between gap-4 py-2"><dt class="text-muted shrink-0">{term}</dt><dd class="min-w-0 text-right break-words">{value}</dd></div>
-        {/each}
-      </dl>
+      <div class="p-4"><Values values={facts} /></div>
     </section>
   </div>
 </div>

@@ -1,22 +1,20 @@
 <script lang="ts">
-  import ArrowLeft from "@lucide/svelte/icons/arrow-left";
-  import { link, push } from "svelte-spa-router";
+  import { push } from "svelte-spa-router";
   import { callsAddress } from "$lib/access/calls";
   import { now } from "$lib/clock.svelte";
   import { cluster } from "$lib/console/cluster.svelte";
   import { live } from "$lib/live.svelte";
   import { poll } from "$lib/poll";
-  import { isBuiltIn, registry, startText, statusOf } from "$lib/registry";
+  import { isBuiltIn, registry, startText } from "$lib/registry";
   import { Resource } from "$lib/resource.svelte";
   import { session } from "$lib/session.svelte";
   import { toasts } from "$lib/toasts.svelte";
   import type { ServerDetail } from "$lib/types";
   import JsonView from "../../components/JsonView.svelte";
-  import Loading from "../../components/Loading.svelte";
   import Managed from "../../components/Managed.svelte";
-  import Problem from "../../components/Problem.svelte";
+  import PageFrame from "../../components/PageFrame.svelte";
+  import Pending from "../../components/Pending.svelte";
   import StatusBadge from "../../components/StatusBadge.svelte";
-  import Tabs from "../../components/Tabs.svelte";
   import UpgradeDialog from "../catalog/UpgradeDialog.svelte";
   import EditServer from "./EditServer.svelte";
   import Refusals from "./Refusals.svelte";
@@ -67,96 +65,75 @@
       "servers",
       (event) => {
         if (event.topic !== "server" || event.server.name !== name) return;
-        // An event omits `starting` and `idle` when they have ended.
-        server.update((known) => known && { ...known, starting: undefined, idle: undefined, ...event.server });
+        // An event omits `starting` and `idle` when they have ended, and knows nothing of calls.
+        server.update((known) => known && { ...known, starting: undefined, idle: undefined, ...event.server, is_failing: known.is_failing });
         if (event.server.status === "online" && server.data?.operation.sandbox && !server.data.restrictions) read();
       },
       read,
     ),
   );
   // Refusals, moves and copies of files send no events.
-  $effect(() => (showsPlacement || showsRefusals ? poll(PLACEMENT_REFRESH_MS, () => server.load((signal) => registry.detail(name, { signal })), server) : undefined));
+  $effect(() => (showsPlacement || showsRefusals ? poll(PLACEMENT_REFRESH_MS, read, server) : undefined));
 
   function read() {
     void server.load((signal) => registry.detail(name, { signal }));
   }
 
   async function logIn() {
-    try {
-      const started = await registry.logIn(name);
-      if (started.url) location.assign(started.url);
-    } catch (error) {
-      toasts.failed("Login not started", error);
-    }
+    const started = await registry.logIn(name).catch((error) => void toasts.failed("Login not started", error));
+    if (started?.url) location.assign(started.url);
   }
 
   async function probe() {
     probing = true;
-    try {
-      await registry.probe(name);
-      read();
-    } catch (error) {
-      toasts.failed("Health check failed", error);
-    } finally {
-      probing = false;
-    }
+    await registry.probe(name).then(read, (error) => toasts.failed("Health check failed", error));
+    probing = false;
   }
 </script>
 
 <svelte:head><title>{name} · Registry · Troupe</title></svelte:head>
-<div class="flex h-full min-h-0 flex-col">
-  <header class="bg-surface px-4 pt-3 md:px-6">
-    <a href="/registry" use:link class="text-muted hover:text-ink inline-flex items-center gap-1 text-xs font-medium"><ArrowLeft class="size-3.5" aria-hidden="true" />Servers</a>
-    <div class="mt-1 flex flex-wrap items-center gap-x-3 gap-y-2">
-      <h1 class="min-w-0 truncate">{server.data?.title || name}</h1>
-      <Managed table="servers" {name} />
-      {#if server.data}
-        <StatusBadge status={cluster.isFailing(name) ? "failing" : statusOf(server.data)} detail={server.data.last_error} />
-        {#if server.data.starting}<span class="text-muted text-xs tabular-nums">{startText(server.data.starting, now())}</span>{/if}
-      {/if}
-      {#if server.data && mayProbe && !isBuiltIn(server.data)}
-        <div class="ml-auto flex flex-wrap gap-2">
-          {#if mayEdit && server.data.health.last_error_code === "T3013"}
-            <button type="button" class="btn btn-small btn-primary h-8" onclick={logIn}>Log in to the service</button>
-          {/if}
-          <button type="button" class="btn btn-small h-8" disabled={probing} onclick={probe}>{probing ? "Checking …" : "Check health"}</button>
-          {#if server.data.enabled}<button type="button" class="btn btn-small h-8" onclick={() => (restarting = true)}>Restart</button>{/if}
-          {#if session.readsRecords}<a class="btn btn-small h-8" href={callsAddress({ server: name })} use:link>Call records</a>{/if}
-          {#if mayManage}
-            <button type="button" class="btn btn-small h-8" onclick={() => (switching = { name, enabled: !server.data?.enabled })}>{server.data.enabled ? "Disable" : "Enable"}</button>
-            {#if mayEdit && server.data.operation.origin?.previous}<button type="button" class="btn btn-small h-8" onclick={() => (undoing = true)}>Undo upgrade</button>{/if}
-            <button type="button" class="btn btn-small h-8" onclick={() => (editing = true)}>Edit</button>
-            {#if mayEdit}<button type="button" class="btn btn-small btn-danger h-8" onclick={() => (removing = true)}>Remove</button>{/if}
-          {/if}
-        </div>
-      {/if}
-    </div>
-    <div class="mt-1"><Tabs {tabs} label="Server" /></div>
-  </header>
-  <!-- svelte-ignore a11y_no_noninteractive_tabindex (a scrollable region must be reachable by keyboard) -->
-  <div class="border-line min-h-0 flex-1 overflow-y-auto border-t -outline-offset-2" tabindex="0" role="group" aria-label="Page content">
-    <div class="mx-auto max-w-[96rem] p-3 md:p-6">
-      {#if mayEdit}<ToolChangeNote server={name} />{/if}
-      {#if showsRefusals}<Refusals {name} refused={server.data?.refusals ?? []} onchanged={read} />{/if}
-      {#if server.error && !server.data}
-        <Problem error={server.error} what="The server could not be loaded" again={read} />
-      {:else if !server.data}
-        <Loading label="Loading {name}" />
-      {:else if tab === "overview"}
-        <ServerOverview server={server.data} onmoved={read} />
-      {:else if tab === "tools" || tab === "resources" || tab === "prompts"}
-        {#key `${name}/${tab}`}<TryList {name} kind={tab} hasRecords={mayEdit} />{/key}
-      {:else if tab === "log" && mayProbe}
-        {#key name}<ServerLog {name} />{/key}
-      {:else}
-        <section class="panel">
-          <div class="panel-head"><h2>server.json</h2><span class="text-muted text-xs">version {server.data.version}{server.data.versions.length > 1 ? ` of ${server.data.versions.length}` : ""}</span></div>
-          <div class="p-4"><JsonView value={server.data.manifest} label="manifest" class="max-h-[70vh]" /></div>
-        </section>
-      {/if}
-    </div>
-  </div>
-</div>
+<PageFrame title="Server" back={{ text: "Servers", href: "#/registry" }} {tabs}>
+  {#snippet head()}
+    <h1 class="min-w-0 truncate">{server.data?.title || name}</h1>
+    <Managed table="servers" {name} />
+    {#if server.data}
+      <StatusBadge status={cluster.stateOf(server.data)} detail={server.data.last_error} />
+      {#if server.data.starting}<span class="text-muted text-xs tabular-nums">{startText(server.data.starting, now())}</span>{/if}
+    {/if}
+    {#if server.data && mayProbe && !isBuiltIn(server.data)}
+      <div class="ml-auto flex flex-wrap gap-2">
+        {#if mayEdit && server.data.health.last_error_code === "T3013"}
+          <button type="button" class="btn btn-small btn-primary h-8" onclick={logIn}>Log in to the service</button>
+        {/if}
+        <button type="button" class="btn btn-small h-8" disabled={probing} onclick={probe}>{probing ? "Checking …" : "Check health"}</button>
+        {#if server.data.enabled}<button type="button" class="btn btn-small h-8" onclick={() => (restarting = true)}>Restart</button>{/if}
+        {#if session.readsRecords}<a class="btn btn-small h-8" href="#{callsAddress({ server: name })}">Call records</a>{/if}
+        {#if mayManage}
+          <button type="button" class="btn btn-small h-8" onclick={() => (switching = { name, enabled: !server.data?.enabled })}>{server.data.enabled ? "Disable" : "Enable"}</button>
+          {#if mayEdit && server.data.operation.origin?.previous}<button type="button" class="btn btn-small h-8" onclick={() => (undoing = true)}>Undo upgrade</button>{/if}
+          <button type="button" class="btn btn-small h-8" onclick={() => (editing = true)}>Edit</button>
+          {#if mayEdit}<button type="button" class="btn btn-small btn-danger h-8" onclick={() => (removing = true)}>Remove</button>{/if}
+        {/if}
+      </div>
+    {/if}
+  {/snippet}
+  {#if mayEdit}<ToolChangeNote server={name} />{/if}
+  {#if showsRefusals}<Refusals {name} refused={server.data?.refusals ?? []} onchanged={read} />{/if}
+  {#if !server.data}
+    <Pending error={server.error} what="server" again={read} />
+  {:else if tab === "overview"}
+    <div class="space-y-4"><ServerOverview server={server.data} onmoved={read} /></div>
+  {:else if tab === "tools" || tab === "resources" || tab === "prompts"}
+    {#key `${name}/${tab}`}<TryList {name} kind={tab} hasRecords={mayEdit} />{/key}
+  {:else if tab === "log" && mayProbe}
+    {#key name}<ServerLog {name} />{/key}
+  {:else}
+    <section class="panel">
+      <div class="panel-head"><h2>server.json</h2><span class="text-muted text-xs">version {server.data.version}{server.data.versions.length > 1 ? ` of ${server.data.versions.length}` : ""}</span></div>
+      <div class="p-4"><JsonView value={server.data.manifest} label="manifest" class="max-h-[70vh]" /></div>
+    </section>
+  {/if}
+</PageFrame>
 
 {#if editing}<EditServer {name} onclose={() => (editing = false)} onsaved={read} />{/if}
 {#if switching}<SwitchServer {...switching} onclose={() => (switching = null)} onchanged={read} />{/if}

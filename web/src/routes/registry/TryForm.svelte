@@ -16,9 +16,10 @@
   import { tick, untrack } from "svelte";
   import { link } from "svelte-spa-router";
   import { get, wasAborted } from "$lib/api";
+  import { exactInteger } from "$lib/approvals/arguments";
   import { duration } from "$lib/format";
   import { isToolError } from "$lib/mcp";
-  import type { OfferSource } from "$lib/offers";
+  import type { OfferSource, RecordedCall } from "$lib/offers";
   import { fieldOf, initialValue, issuesOf, type Issue } from "$lib/schema/field";
   import { session } from "$lib/session.svelte";
   import type { CallInFlight, CallToolResponse, Page } from "$lib/types";
@@ -28,15 +29,21 @@
   import SchemaField from "../../components/SchemaField.svelte";
   import StatusBadge from "../../components/StatusBadge.svelte";
 
-  let { source, offer, callsHref }: { source: OfferSource; offer: Offer; callsHref?: string } = $props();
+  let { source, offer, repeated, callsHref }: { source: OfferSource; offer: Offer; repeated?: RecordedCall; callsHref?: string } = $props();
 
   const VERB = { tool: "Call tool", resource: "Read resource", prompt: "Get prompt" };
   const id = $props.id();
   const field = untrack(() => fieldOf(offer.schema));
+  const recorded = untrack(() => repeated?.arguments ?? undefined);
+  /** What call records and guards put in the place of sensitive data. */
+  const isMasked = (value: unknown) => recorded !== undefined && /\[masked[ \]]/.test(JSON.stringify(value));
+  const hasField = (name: string) => field.kind === "object" && field.properties.some((property) => property.name === name);
+  /** Recorded arguments are shown as JSON if the fields would hide some of them. */
+  const needsJson = recorded !== undefined && (isMasked(recorded) || !Object.keys(recorded).every(hasField) || issuesOf(field, recorded, true).length > 0);
 
-  let value = $state.raw<unknown>(initialValue(field, true) ?? {});
-  let asJson = $state(field.kind !== "object");
-  let json = $state("");
+  let value = $state.raw<unknown>(recorded ?? initialValue(field, true) ?? {});
+  let asJson = $state(field.kind !== "object" || needsJson);
+  let json = $state(recorded === undefined ? "" : JSON.stringify(recorded, null, 2));
   let jsonIssue = $state<string | null>(null);
   let issues = $state.raw<Issue[]>([]);
   let controller = $state.raw<AbortController | null>(null);
@@ -54,7 +61,7 @@
 
   function takeJson(): boolean {
     try {
-      value = JSON.parse(json || "{}");
+      value = JSON.parse(json || "{}", exactInteger);
       jsonIssue = null;
       return true;
     } catch (reason) {
@@ -66,6 +73,11 @@
   async function run(event: SubmitEvent) {
     event.preventDefault();
     if (asJson && !takeJson()) return;
+    if (isMasked(value)) {
+      if (!asJson) switchForm();
+      jsonIssue = "The record has masked some values. Replace or remove each [masked] value.";
+      return;
+    }
     issues = asJson ? [] : issuesOf(field, value, true);
     if (issues.length > 0) {
       await tick();
@@ -107,6 +119,7 @@
     </div>
     <form bind:this={form} class="space-y-5 p-4" onsubmit={run} novalidate>
       {#if offer.description}<p class="text-muted text-sm leading-relaxed break-words whitespace-pre-line">{offer.description}</p>{/if}
+      {#if repeated}<p class="bg-accent-soft rounded-lg p-3 text-sm">{recorded === undefined ? "The record does not show you the arguments of the call." : "These are the recorded arguments."} The new call goes directly to the server, with your own rights and account.</p>{/if}
       {#if offer.kind === "resource"}
         <!-- nothing to fill in -->
       {:else if asJson}

@@ -1,15 +1,15 @@
 <script lang="ts">
   // What a server offers (tools, resources or prompts), and a form to try each.
   import Wrench from "@lucide/svelte/icons/wrench";
+  import { untrack } from "svelte";
   import { replace, router } from "svelte-spa-router";
   import { callsAddress } from "$lib/access/calls";
   import { plural } from "$lib/format";
   import type { McpResource, Prompt, Tool } from "$lib/mcp";
-  import { type OfferSource, ofServer, schemaOfPrompt } from "$lib/offers";
+  import { callAgain, type OfferSource, ofServer, schemaOfPrompt } from "$lib/offers";
   import { Resource } from "$lib/resource.svelte";
   import Empty from "../../components/Empty.svelte";
-  import Loading from "../../components/Loading.svelte";
-  import Problem from "../../components/Problem.svelte";
+  import Pending from "../../components/Pending.svelte";
   import Search from "../../components/Search.svelte";
   import TryForm, { type Offer } from "./TryForm.svelte";
 
@@ -17,11 +17,12 @@
 
   const ONE = { tools: "tool", resources: "resource", prompts: "prompt" };
   const offers = new Resource<Offer[]>();
+  const repeated = callAgain.take(untrack(() => name));
   let search = $state("");
 
   const found = $derived((offers.data ?? []).filter((offer) => `${offer.title} ${offer.key} ${offer.description}`.toLowerCase().includes(search.trim().toLowerCase())));
   const chosenKey = $derived(new URLSearchParams(router.querystring ?? "").get("use"));
-  const chosen = $derived(offers.data?.find((offer) => offer.key === chosenKey) ?? offers.data?.[0]);
+  const chosen = $derived(offers.data?.find((offer) => chosenKey === null || offer.key === chosenKey));
 
   $effect(read);
 
@@ -63,10 +64,8 @@
   }
 </script>
 
-{#if offers.error && !offers.data}
-  <Problem error={offers.error} what="The {kind} could not be loaded" again={read} />
-{:else if !offers.data}
-  <Loading label="Loading the {kind} of {name}" />
+{#if !offers.data}
+  <Pending error={offers.error} what={kind} again={read} />
 {:else if offers.data.length === 0}
   <div class="panel"><Empty title="No {kind}" icon={Wrench}>{name} has no {kind}.</Empty></div>
 {:else}
@@ -91,6 +90,10 @@
         {/each}
       </ul>
     </section>
-    {#if chosen}{#key chosen.key}<TryForm {source} offer={chosen} callsHref={hasRecords ? callsAddress({ server: name, tool: chosen.key }) : undefined} />{/key}{/if}
+    {#if chosen}
+      {#key chosen.key}<TryForm {source} offer={chosen} repeated={repeated?.tool === chosen.key ? repeated : undefined} callsHref={hasRecords ? callsAddress({ server: name, tool: chosen.key }) : undefined} />{/key}
+    {:else}
+      <div class="panel"><Empty title="No such {ONE[kind]}">{name} does not offer you {chosenKey}.</Empty></div>
+    {/if}
   </div>
 {/if}

@@ -5,21 +5,19 @@
   import { link, push } from "svelte-spa-router";
   import { now } from "$lib/clock.svelte";
   import { ago, count, plural } from "$lib/format";
-  import { Resource } from "$lib/resource.svelte";
-  import { scrollable } from "$lib/scrollable";
+  import { polled } from "$lib/polled.svelte";
   import { session } from "$lib/session.svelte";
-  import type { Page, VirtualSummary } from "$lib/types";
   import { endpointOf, virtualServers } from "$lib/virtual/api";
   import Copy from "../../components/Copy.svelte";
   import Empty from "../../components/Empty.svelte";
-  import Loading from "../../components/Loading.svelte";
   import Managed from "../../components/Managed.svelte";
   import Menu from "../../components/Menu.svelte";
-  import Problem from "../../components/Problem.svelte";
+  import Pending from "../../components/Pending.svelte";
   import Search from "../../components/Search.svelte";
+  import Table from "../../components/Table.svelte";
   import RemoveVirtual from "./RemoveVirtual.svelte";
 
-  const list = new Resource<Page<VirtualSummary>>();
+  const list = polled(() => null, (signal) => virtualServers.list(undefined, { signal }));
   const mayEdit = $derived(session.may("admin"));
   let search = $state("");
   let removing = $state<string | null>(null);
@@ -29,12 +27,6 @@
     return (list.data?.items ?? []).filter((server) => `${server.name} ${server.title ?? ""} ${server.description ?? ""}`.toLowerCase().includes(words));
   });
   const address = (name: string) => `/registry/virtual/${encodeURIComponent(name)}`;
-
-  read();
-
-  function read() {
-    void list.load((signal) => virtualServers.list(undefined, { signal }));
-  }
 </script>
 
 <div class="mb-4 flex flex-wrap items-center gap-3">
@@ -45,10 +37,8 @@
 </div>
 
 <section class="panel" aria-label="Virtual servers" aria-busy={list.loading}>
-  {#if list.error && !list.data}
-    <div class="p-4"><Problem error={list.error} what="The virtual servers could not be loaded" again={read} /></div>
-  {:else if !list.data}
-    <Loading label="Loading virtual servers" />
+  {#if !list.data}
+    <Pending error={list.error} what="virtual servers" again={list.read} />
   {:else if found.length === 0}
     <Empty title={list.data.total > 0 ? "No matching virtual servers" : "No virtual servers yet"} icon={Layers}>
       {#if list.data.total > 0}
@@ -59,55 +49,52 @@
       {/if}
     </Empty>
   {:else}
-    <div class="scroll-x" {@attach scrollable("Virtual servers")}>
-      <table class="table">
-        <caption class="sr-only">{plural(found.length, "virtual server")}</caption>
-        <thead>
+    <Table label="Virtual servers" caption={plural(found.length, "virtual server")}>
+      <thead>
+        <tr>
+          <th scope="col">Virtual server</th>
+          <th scope="col" class="hidden lg:table-cell">Endpoint</th>
+          <th scope="col" class="num">Tools</th>
+          <th scope="col" class="num hidden sm:table-cell">Resources</th>
+          <th scope="col" class="num hidden sm:table-cell">Prompts</th>
+          <th scope="col" class="hidden xl:table-cell">Servers</th>
+          <th scope="col" class="num hidden md:table-cell">Last changed</th>
+          <th scope="col"><span class="sr-only">Actions</span></th>
+        </tr>
+      </thead>
+      <tbody>
+        {#each found as server (server.name)}
           <tr>
-            <th scope="col">Virtual server</th>
-            <th scope="col" class="hidden lg:table-cell">Endpoint</th>
-            <th scope="col" class="num">Tools</th>
-            <th scope="col" class="num hidden sm:table-cell">Resources</th>
-            <th scope="col" class="num hidden sm:table-cell">Prompts</th>
-            <th scope="col" class="hidden xl:table-cell">Servers</th>
-            <th scope="col" class="num hidden md:table-cell">Last changed</th>
-            <th scope="col"><span class="sr-only">Actions</span></th>
+            <td class="w-full max-w-0 min-w-40 lg:w-[35%]">
+              <span class="flex items-center gap-2"><a href={address(server.name)} use:link class="hover:text-accent grow truncate font-medium">{server.title || server.name}</a><Managed table="virtual_servers" name={server.name} /></span>
+              <span class="text-muted block truncate text-xs" title={server.description}>{server.description || server.name}</span>
+            </td>
+            <td class="hidden max-w-80 lg:table-cell">
+              <span class="flex items-center gap-1"><code class="text-muted truncate font-mono text-xs" title={endpointOf(server)}>{server.path}</code><Copy text={endpointOf(server)} label="Copy the address of {server.name}" /></span>
+            </td>
+            <td class="num">{count(server.tools_count)}</td>
+            <td class="num hidden sm:table-cell">{count(server.resources_count)}</td>
+            <td class="num hidden sm:table-cell">{count(server.prompts_count)}</td>
+            <td class="text-muted hidden max-w-56 truncate text-xs xl:table-cell" title={server.servers.join(", ")}>{server.servers.join(", ")}</td>
+            <td class="num text-muted hidden whitespace-nowrap md:table-cell">{ago(server.updated_at, now())}</td>
+            <td class="w-10">
+              <Menu label="Actions for {server.name}" triggerClass="btn btn-quiet btn-small btn-icon">
+                {#snippet trigger()}<EllipsisVertical class="size-4" aria-hidden="true" />{/snippet}
+                {#snippet children(close)}
+                  {@const item = "btn btn-quiet w-full justify-start"}
+                  <button type="button" class={item} onclick={() => push(address(server.name))}>View</button>
+                  {#if mayEdit}
+                    <button type="button" class={item} onclick={() => push(`${address(server.name)}/edit`)}>Edit</button>
+                    <button type="button" class="{item} text-bad" onclick={() => (close(), (removing = server.name))}>Remove</button>
+                  {/if}
+                {/snippet}
+              </Menu>
+            </td>
           </tr>
-        </thead>
-        <tbody>
-          {#each found as server (server.name)}
-            <tr>
-              <td class="w-full max-w-0 min-w-40 lg:w-[35%]">
-                <span class="flex items-center gap-2"><a href={address(server.name)} use:link class="hover:text-accent grow truncate font-medium">{server.title || server.name}</a><Managed table="virtual_servers" name={server.name} /></span>
-                <span class="text-muted block truncate text-xs" title={server.description}>{server.description || server.name}</span>
-              </td>
-              <td class="hidden max-w-80 lg:table-cell">
-                <span class="flex items-center gap-1"><code class="text-muted truncate font-mono text-xs" title={endpointOf(server)}>{server.path}</code><Copy text={endpointOf(server)} label="Copy the address of {server.name}" /></span>
-              </td>
-              <td class="num">{count(server.tools_count)}</td>
-              <td class="num hidden sm:table-cell">{count(server.resources_count)}</td>
-              <td class="num hidden sm:table-cell">{count(server.prompts_count)}</td>
-              <td class="text-muted hidden max-w-56 truncate text-xs xl:table-cell" title={server.servers.join(", ")}>{server.servers.join(", ")}</td>
-              <td class="num text-muted hidden whitespace-nowrap md:table-cell">{ago(server.updated_at, now())}</td>
-              <td class="w-10">
-                <Menu label="Actions for {server.name}" triggerClass="btn btn-quiet btn-small btn-icon">
-                  {#snippet trigger()}<EllipsisVertical class="size-4" aria-hidden="true" />{/snippet}
-                  {#snippet children(close)}
-                    {@const item = "btn btn-quiet w-full justify-start"}
-                    <button type="button" class={item} onclick={() => push(address(server.name))}>View</button>
-                    {#if mayEdit}
-                      <button type="button" class={item} onclick={() => push(`${address(server.name)}/edit`)}>Edit</button>
-                      <button type="button" class="{item} text-bad" onclick={() => (close(), (removing = server.name))}>Remove</button>
-                    {/if}
-                  {/snippet}
-                </Menu>
-              </td>
-            </tr>
-          {/each}
-        </tbody>
-      </table>
-    </div>
+        {/each}
+      </tbody>
+    </Table>
   {/if}
 </section>
 
-{#if removing}<RemoveVirtual name={removing} onclose={() => (removing = null)} onremoved={read} />{/if}
+{#if removing}<RemoveVirtual name={removing} onclose={() => (removing = null)} onremoved={list.read} />{/if}

@@ -2,11 +2,11 @@
   import TriangleAlert from "@lucide/svelte/icons/triangle-alert";
   import { link } from "svelte-spa-router";
   import { count, duration, moment } from "$lib/format";
-  import { scrollable } from "$lib/scrollable";
   import type { VirtualDetail, VirtualItem, VirtualSummary } from "$lib/types";
   import { endpointOf } from "$lib/virtual/api";
   import { exposedName, isEverything, KINDS } from "$lib/virtual/draft";
   import Copy from "../../components/Copy.svelte";
+  import Table from "../../components/Table.svelte";
 
   let { server }: { server: VirtualSummary | VirtualDetail } = $props();
 
@@ -53,23 +53,21 @@
     {#if detail}
       <section class="panel" aria-label="Tools, resources and prompts">
         <div class="panel-head"><h2>Tools, resources and prompts</h2></div>
-        <div class="scroll-x" {@attach scrollable("Tools, resources and prompts")}>
-          <table class="table">
-            <thead><tr><th scope="col">Name</th><th scope="col">Type</th><th scope="col">Server</th><th scope="col">Arguments</th><th scope="col" class="num">Timeout</th></tr></thead>
-            <tbody>
-              {#each detail.definition.items as item, index (index)}
-                {@const kind = item.kind ?? "tool"}
-                <tr>
-                  <td class="min-w-40"><code class="font-mono text-xs break-all">{exposedName(item)}</code>{#if item.title}<span class="text-muted block text-xs">{item.title}</span>{/if}</td>
-                  <td class="text-muted text-xs whitespace-nowrap">{isEverything(item) ? "everything" : KINDS[kind].one}</td>
-                  <td class="text-xs"><a class="link" href="/registry/servers/{encodeURIComponent(item.server)}" use:link>{item.server}</a>{#if item.as}<code class="text-muted block font-mono break-all">{item.name}</code>{/if}</td>
-                  <td class="text-xs">{#each settingsOf(item) as setting (setting)}<code class="text-muted block max-w-64 truncate font-mono" title={setting}>{setting}</code>{:else}<span class="text-faint">unchanged</span>{/each}</td>
-                  <td class="num text-muted whitespace-nowrap">{item.timeout_ms === undefined ? "–" : duration(item.timeout_ms)}</td>
-                </tr>
-              {/each}
-            </tbody>
-          </table>
-        </div>
+        <Table label="Tools, resources and prompts">
+          <thead><tr><th scope="col">Name</th><th scope="col">Type</th><th scope="col">Server</th><th scope="col">Arguments</th><th scope="col" class="num">Timeout</th></tr></thead>
+          <tbody>
+            {#each detail.definition.items as item, index (index)}
+              {@const kind = item.kind ?? "tool"}
+              <tr>
+                <td class="min-w-40"><code class="font-mono text-xs break-all">{exposedName(item)}</code>{#if item.title}<span class="text-muted block text-xs">{item.title}</span>{/if}</td>
+                <td class="text-muted text-xs whitespace-nowrap">{isEverything(item) ? "everything" : KINDS[kind].one}</td>
+                <td class="text-xs"><a class="link" href="/registry/servers/{encodeURIComponent(item.server)}" use:link>{item.server}</a>{#if item.as}<code class="text-muted block font-mono break-all">{item.name}</code>{/if}</td>
+                <td class="text-xs">{#each settingsOf(item) as setting (setting)}<code class="text-muted block max-w-64 truncate font-mono" title={setting}>{setting}</code>{:else}<span class="text-faint">unchanged</span>{/each}</td>
+                <td class="num text-muted whitespace-nowrap">{item.timeout_ms === undefined ? "–" : duration(item.timeout_ms)}</td>
+              </tr>
+            {/each}
+          </tbody>
+        </Table>
       </section>
     {:else}
       <p class="text-muted px-1 text-sm">Only administrators see the settings of the tools, resources and prompts.</p>

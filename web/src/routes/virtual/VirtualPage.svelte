@@ -1,5 +1,4 @@
 <script lang="ts">
-  import ArrowLeft from "@lucide/svelte/icons/arrow-left";
   import { link, push } from "svelte-spa-router";
   import { ProblemError } from "$lib/api";
   import { ofEndpoint } from "$lib/offers";
@@ -7,10 +6,9 @@
   import { session } from "$lib/session.svelte";
   import type { VirtualDetail, VirtualSummary } from "$lib/types";
   import { virtualServers } from "$lib/virtual/api";
-  import Loading from "../../components/Loading.svelte";
   import Managed from "../../components/Managed.svelte";
-  import Problem from "../../components/Problem.svelte";
-  import Tabs from "../../components/Tabs.svelte";
+  import PageFrame from "../../components/PageFrame.svelte";
+  import Pending from "../../components/Pending.svelte";
   import TryList from "../registry/TryList.svelte";
   import RemoveVirtual from "./RemoveVirtual.svelte";
   import VirtualOverview from "./VirtualOverview.svelte";
@@ -51,35 +49,24 @@
 </script>
 
 <svelte:head><title>{name} · Virtual servers · Troupe</title></svelte:head>
-<div class="flex h-full min-h-0 flex-col">
-  <header class="bg-surface px-4 pt-3 md:px-6">
-    <a href="/registry/virtual" use:link class="text-muted hover:text-ink inline-flex items-center gap-1 text-xs font-medium"><ArrowLeft class="size-3.5" aria-hidden="true" />Virtual servers</a>
-    <div class="mt-1 flex flex-wrap items-center gap-x-3 gap-y-2">
-      <h1 class="min-w-0 truncate">{server.data?.title || name}</h1>
-      <Managed table="virtual_servers" {name} />
-      {#if server.data && mayEdit}
-        <div class="ml-auto flex flex-wrap gap-2">
-          <a class="btn btn-small h-8" href="{base}/edit" use:link>Edit</a>
-          <button type="button" class="btn btn-small btn-danger h-8" onclick={() => (removing = true)}>Remove</button>
-        </div>
-      {/if}
-    </div>
-    <div class="mt-1"><Tabs {tabs} label="Virtual server" /></div>
-  </header>
-  <!-- svelte-ignore a11y_no_noninteractive_tabindex (a scrollable region must be reachable by keyboard) -->
-  <div class="border-line min-h-0 flex-1 overflow-y-auto border-t -outline-offset-2" tabindex="0" role="group" aria-label="Page content">
-    <div class="mx-auto max-w-[96rem] p-3 md:p-6">
-      {#if server.error && !server.data}
-        <Problem error={server.error} what="The virtual server could not be loaded" again={read} />
-      {:else if !server.data || !source}
-        <Loading label="Loading {name}" />
-      {:else if tab === "tools" || tab === "resources" || tab === "prompts"}
-        {#key `${name}/${tab}`}<TryList {name} kind={tab} {source} />{/key}
-      {:else}
-        <VirtualOverview server={server.data} />
-      {/if}
-    </div>
-  </div>
-</div>
+<PageFrame title="Virtual server" back={{ text: "Virtual servers", href: "#/registry/virtual" }} {tabs}>
+  {#snippet head()}
+    <h1 class="min-w-0 truncate">{server.data?.title || name}</h1>
+    <Managed table="virtual_servers" {name} />
+    {#if server.data && mayEdit}
+      <div class="ml-auto flex flex-wrap gap-2">
+        <a class="btn btn-small h-8" href="{base}/edit" use:link>Edit</a>
+        <button type="button" class="btn btn-small btn-danger h-8" onclick={() => (removing = true)}>Remove</button>
+      </div>
+    {/if}
+  {/snippet}
+  {#if !server.data || !source}
+    <Pending error={server.error} what="virtual server" again={read} />
+  {:else if tab === "tools" || tab === "resources" || tab === "prompts"}
+    {#key `${name}/${tab}`}<TryList {name} kind={tab} {source} />{/key}
+  {:else}
+    <VirtualOverview server={server.data} />
+  {/if}
+</PageFrame>
 
 {#if removing}<RemoveVirtual {name} onclose={() => (removing = false)} onremoved={() => push("/registry/virtual")} />{/if}

@@ -35,6 +35,7 @@ mod grants;
 mod messages;
 mod own_keys;
 mod restored;
+mod revoked;
 mod rotation;
 mod session;
 mod state;
@@ -388,7 +389,11 @@ impl Access {
             self.view.load().tokens.store(self.state.grants.index());
             return Ok(());
         }
+        let before = self.view.load_full();
         self.publish();
+        if let Err(error) = self.note_former_secrets(&before).await {
+            tracing::warn!(%error, "cannot store the name of a revoked API key");
+        }
         if let Err(error) = self.kept.forget_usage(gone).await {
             tracing::warn!(%error, "cannot delete the last-used time of a revoked API key");
         }
@@ -410,6 +415,7 @@ impl Access {
         self.catch_up().await?;
         let used = self.state.take_fresh_usage(&self.view.load());
         self.kept.write_usage(used.keys).await?;
+        self.prune_former_secrets().await?;
         let Expired { sessions, codes } = self.state.expired(&self.view.load(), now());
         let mut batch = RecordBatch::default();
         for hash in codes {

@@ -18,6 +18,7 @@ use super::AccessError;
 use super::directory::{DIRECTORY_TREES, DirectoryTrees, PROOFS_TREE};
 use super::first_start::is_of_joined;
 use super::grants::{ClientTree, TokensRecord};
+use super::revoked::FormerSecret;
 use super::session::SessionRecord;
 use super::state::{AccessState, KeyRecord, LoginCodeRecord};
 use super::token::TokenHash;
@@ -48,6 +49,8 @@ const CODES_TREE: &str = "login_codes";
 const TOKENS_TREE: &str = "grant_tokens";
 /// When keys were last used at this node; not replicated.
 const USAGE_TREE: &str = "key_usage";
+/// The secrets of revoked and rotated keys, as this node saw them go; not replicated.
+const FORMER_SECRETS_TREE: &str = "former_key_secrets";
 const SCHEMA: u16 = 1;
 /// Names freed with one write.
 const NAMES_FREED_AT_ONCE: usize = 256;
@@ -65,6 +68,7 @@ pub(super) struct AccessTrees {
     sessions: ReplicatedTree<SessionRecord>,
     codes: ReplicatedTree<LoginCodeRecord>,
     usage: TypedTree<Timestamp>,
+    pub former_secrets: TypedTree<FormerSecret>,
     pub tokens: ReplicatedTree<TokensRecord>,
     pub clients: ClientTree,
     pub directory: DirectoryTrees,
@@ -81,6 +85,7 @@ impl AccessTrees {
             sessions: store.replicated(SESSIONS_TREE, SCHEMA),
             codes: store.replicated(CODES_TREE, SCHEMA),
             usage: store.tree(USAGE_TREE, SCHEMA)?,
+            former_secrets: store.tree(FORMER_SECRETS_TREE, SCHEMA)?,
             tokens: store.replicated(TOKENS_TREE, SCHEMA),
             clients: ClientTree::open(store),
             directory: DirectoryTrees::open(store),

@@ -223,6 +223,13 @@ impl AccessView {
         later.collect()
     }
 
+    /// The keys whose secrets a later view lacks, without grants: nobody has their secrets.
+    pub(super) fn keys_missing_in(&self, later: &Self) -> Vec<(TokenHash, KeyInfo)> {
+        let keys = self.keys.iter();
+        let missing = keys.filter(|(hash, key)| !later.keys.contains_key(hash) && key.record.grant.is_none());
+        missing.map(|(hash, key)| (*hash, key.info())).collect()
+    }
+
     pub(super) fn has_key(&self, id: KeyId) -> bool {
         self.keys.values().any(|entry| entry.record.id == id)
     }
@@ -238,7 +245,7 @@ impl AccessView {
     }
 }
 
-fn hash_presented(presented: &str) -> Option<TokenHash> {
+pub(super) fn hash_presented(presented: &str) -> Option<TokenHash> {
     (presented.len() <= PRESENTED_BYTES_MAX).then(|| TokenHash::of(presented))
 }
 

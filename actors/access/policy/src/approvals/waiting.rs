@@ -6,6 +6,7 @@ use std::time::Duration;
 use futures::FutureExt;
 use troupe_protocol::access::{AccessRule, Principal};
 use troupe_protocol::call_approval::{ApprovalId, CallApproval, CallApprovalDecision, CallApprovalState};
+use troupe_protocol::call_record::{Decider, DeciderKind};
 use troupe_protocol::error::Code;
 use troupe_protocol::time::Timestamp;
 use troupe_runtime::Deadline;
@@ -82,6 +83,20 @@ impl Question {
 
     fn is_open_to(&self, voter: Voter<'_>) -> bool {
         self.is_pending() && !self.known.value.open_to(&self.policy, voter).is_empty()
+    }
+
+    /// Who has rejected the call, for the record of calls.
+    pub fn rejecter(&self) -> Option<Box<Decider>> {
+        let approval = self.approval();
+        let is_rejected = approval.state == CallApprovalState::Rejected;
+        let by = approval.decided_by.filter(|_| is_rejected)?;
+        let mut decider = Decider::boxed(
+            DeciderKind::Approver,
+            &by,
+            format!("{by} rejected it as an approver"),
+        );
+        decider.rule = Some(approval.rule.to_string());
+        Some(decider)
     }
 
     /// Why the call cannot be made now: the code, and the reason for the caller.

@@ -7,7 +7,8 @@ use compact_str::CompactString;
 use futures::future::BoxFuture;
 use serde_json::value::RawValue;
 use troupe_protocol::access::RuleId;
-use troupe_protocol::call_record::CallRecordOutcome;
+use troupe_protocol::call_fault::{Fault, fault};
+use troupe_protocol::call_record::{CallRecordOutcome, Decider};
 use troupe_protocol::error::Code;
 use troupe_protocol::id::{CorrelationId, NodeId};
 use troupe_protocol::server::ServerName;
@@ -17,6 +18,12 @@ use troupe_protocol::time::Timestamp;
 pub trait CallRecorder: Send + Sync + 'static {
     /// Takes a call that has ended, or was refused. Must not wait.
     fn record(&self, call: FinishedCall);
+
+    /// Counts an ending without recording it. Must not wait.
+    fn count_ending(&self, _ending: &CallEnd<'_>) {}
+
+    /// Records a call whose ending is [counted](Self::count_ending) separately. Must not wait.
+    fn record_counted(&self, _call: FinishedCall) {}
 
     /// Takes a call that is about to be sent, so that it has a record if this node fails. Must not wait.
     fn begin(&self, _call: &FinishedCall) -> Option<RunningId> {
@@ -98,6 +105,8 @@ pub struct FinishedCall {
     pub params: Option<Box<str>>,
     /// The rule that permitted or denied the call, if one did.
     pub rule: Option<RuleId>,
+    /// What refused the call, or ended it while it ran.
+    pub decided_by: Option<Box<Decider>>,
     /// Who approved the call, if a rule asked.
     pub approved_by: Option<String>,
     /// What guards did or found.
@@ -109,6 +118,17 @@ pub struct FinishedCall {
     pub correlation_id: Option<CorrelationId>,
     pub began_at: Timestamp,
     pub duration: Duration,
+    pub outcome: CallOutcome,
+}
+
+/// The end of a request of which the gate has no open record. Callers choose none of its names.
+#[derive(Debug, Clone, Copy)]
+pub struct CallEnd<'a> {
+    pub client: &'a str,
+    /// Empty unless the server is registered.
+    pub server: &'a str,
+    /// May be empty.
+    pub tool: &'a str,
     pub outcome: CallOutcome,
 }
 
@@ -130,6 +150,14 @@ pub enum CallOutcome {
 }
 
 impl CallOutcome {
+    /// The outcome of a request that ended with this code before it entered the gate.
+    pub fn early(code: Code) -> Self {
+        match fault(CallRecordOutcome::Refused, Some(code)) {
+            Some(Fault::Server | Fault::Troupe) => Self::Failed(code),
+            Some(Fault::Caller) | None => Self::Refused(code),
+        }
+    }
+
     /// The outcome as records, metrics and people have it, with the code where there is one.
     pub fn in_record(self) -> (CallRecordOutcome, Option<Code>) {
         match self {

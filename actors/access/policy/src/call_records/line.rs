@@ -4,7 +4,7 @@ use compact_str::ToCompactString;
 use serde::Serialize;
 use serde_json::value::RawValue;
 use troupe_protocol::access::RuleId;
-use troupe_protocol::call_record::{CallRecordId, CallRecordOutcome};
+use troupe_protocol::call_record::{CallRecordId, CallRecordOutcome, Decider};
 use troupe_protocol::error::Code;
 use troupe_protocol::id::{CorrelationId, NodeId};
 use troupe_protocol::mcp::method;
@@ -48,6 +48,8 @@ struct Line<'a> {
     error: Option<&'a str>,
     #[serde(skip_serializing_if = "Option::is_none")]
     interrupted_by: Option<NodeId>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    decided_by: Option<&'a Decider>,
 }
 
 /// Adds the line of a call that went through this node.
@@ -84,6 +86,7 @@ pub(super) fn write_line(lines: &mut Vec<u8>, id: CallRecordId, node: NodeId, ca
         guards: &call.guards,
         error: call.error.as_deref(),
         interrupted_by: call.interrupted_by,
+        decided_by: call.decided_by.as_deref(),
     };
     let length = lines.len();
     match serde_json::to_writer(&mut *lines, &line) {

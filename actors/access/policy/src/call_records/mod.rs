@@ -11,6 +11,7 @@
 //! - `segments`: files, and how long they are kept; `search`: finding records in them
 //! - `shared`: writing, copying, asking other nodes; `hand_over`: copying the records of a node that leaves
 //! - `running`: calls that run; `notes`: their notes, and the files of these; `unknown`: copying and finding notes
+//! - `sentence`: why a call ended as it did, in words
 //! - `wire`: messages between nodes
 //!
 //! State: local files (`call_records/` in the data folder), each record on two nodes.
@@ -25,6 +26,7 @@ mod running;
 mod search;
 pub(crate) mod secrets;
 mod segments;
+mod sentence;
 mod shared;
 #[cfg(test)]
 mod tests;
@@ -41,13 +43,16 @@ use futures::future::BoxFuture;
 use serde_json::json;
 use serde_json::value::RawValue;
 use troupe_cluster::ClusterHandle;
-use troupe_protocol::call_record::{CallRecordPage, CallRecordQuery};
+use troupe_protocol::call_record::{CallRecordId, CallRecordPage, CallRecordQuery, ended_ms};
 use troupe_protocol::cluster::Generation;
 use troupe_protocol::id::NodeId;
+use troupe_protocol::time::Timestamp;
+use ulid::Ulid;
 
 pub use arguments::{ArgumentPolicy, HashKey};
 pub use error::CallRecordError;
 pub use segments::Retention;
+pub use sentence::{decider_of, sentence_of};
 pub use unknown::UnknownCalls;
 
 use crate::{CallRecorder, FinishedCall, RunningId};
@@ -180,6 +185,24 @@ impl CallRecordsHandle {
     /// When the limit is out of range, or this node's files cannot be read.
     pub async fn find(&self, query: &CallRecordQuery) -> Result<CallRecordPage, CallRecordError> {
         self.context.find(query).await
+    }
+
+    /// A page with this record alone, or without any.
+    ///
+    /// # Errors
+    /// When this node's files cannot be read.
+    pub async fn find_one(&self, id: CallRecordId) -> Result<CallRecordPage, CallRecordError> {
+        // Nodes of 0.3 refuse unknown conditions, so this asks for the first record before the next ID.
+        let next = Ulid::from(u128::from(id.as_ulid()).saturating_add(1));
+        let query = CallRecordQuery {
+            cursor: Some(CallRecordId::from_ulid(next)),
+            since: Some(Timestamp::from_unix_ms(ended_ms(id))),
+            limit: Some(1),
+            ..CallRecordQuery::default()
+        };
+        let mut page = self.find(&query).await?;
+        page.items.retain(|record| record.id == id);
+        Ok(page)
     }
 
     /// Copies the records of a leaving member to this node, unless two of the `staying` nodes have them. Returns their number.

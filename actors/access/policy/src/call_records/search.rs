@@ -3,7 +3,9 @@
 use std::fs;
 use std::path::PathBuf;
 
-use troupe_protocol::call_record::{CallRecord, CallRecordId, CallRecordPage, CallRecordQuery, ended_ms};
+use troupe_protocol::call_record::{
+    CallRecord, CallRecordId, CallRecordPage, CallRecordQuery, ended_ms, plain_name,
+};
 
 use super::segments::Segment;
 
@@ -66,8 +68,9 @@ pub(super) fn find(files: &[(Segment, PathBuf)], query: &CallRecordQuery, limit:
 /// Texts that every matching line contains, so that most other lines need not be parsed.
 fn marks(query: &CallRecordQuery) -> Vec<String> {
     let outcome = query.outcome.map(|outcome| format!("\"outcome\":\"{outcome}\""));
-    let names = [&query.server, &query.caller, &query.tool];
-    let names = names.into_iter().flatten().flat_map(|name| literals(name));
+    let caller = query.caller.as_deref().map(plain_name);
+    let names = [query.server.as_deref(), caller, query.tool.as_deref()];
+    let names = names.into_iter().flatten().flat_map(literals);
     let ids = [
         query.node.map(|id| id.to_string()),
         query.correlation_id.map(|id| id.to_string()),
@@ -94,7 +97,8 @@ pub(super) fn merge(pages: Vec<CallRecordPage>, limit: usize) -> CallRecordPage 
     let unanswered = pages.iter().flat_map(|page| page.unanswered.clone()).collect();
     let mut items: Vec<CallRecord> = pages.into_iter().flat_map(|page| page.items).collect();
     items.retain(|record| broken_off.is_none_or(|oldest| record.id >= oldest));
-    items.sort_by_key(|record| std::cmp::Reverse(record.id));
+    // A node of 0.3 returns its copy without the decider.
+    items.sort_by_key(|record| (std::cmp::Reverse(record.id), record.decided_by.is_none()));
     items.dedup_by_key(|record| record.id);
     let next_cursor = if items.len() > limit {
         items.truncate(limit);

@@ -102,6 +102,7 @@ fn call(who: &str, name: &str, outcome: CallOutcome) -> FinishedCall {
         name: Some(name.into()),
         params: None,
         rule: None,
+        decided_by: None,
         approved_by: None,
         guards: Vec::new(),
         error: None,
@@ -117,6 +118,21 @@ fn query(change: impl FnOnce(&mut CallRecordQuery)) -> CallRecordQuery {
     let mut query = CallRecordQuery::default();
     change(&mut query);
     query
+}
+
+#[tokio::test]
+async fn the_calls_of_a_namesake_do_not_use_up_a_page() {
+    let bed = Bed::new(2).await;
+    bed.nodes[1].0.record(FinishedCall {
+        user: Some("ana".into()),
+        ..call("laptop", "order", CallOutcome::Succeeded)
+    });
+    bed.record(1, "ana", "order", CallOutcome::Succeeded);
+    for (caller, principal) in [("user:ana", "laptop"), ("key:lap*", "laptop"), ("key:ana", "ana")] {
+        let wanted = query(|query| (query.caller, query.limit) = (Some(caller.into()), Some(1)));
+        assert_eq!(bed.find(1, wanted).await[0].principal, principal, "{caller}");
+    }
+    bed.end().await;
 }
 
 #[tokio::test]

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use futures::future::join_all;
 use troupe_cluster::ServiceError;
-use troupe_protocol::call_record::CallRecordId;
+use troupe_protocol::call_record::{CallRecord, CallRecordId};
 use troupe_protocol::cluster::{ClusterFormat, Generation, Member, MemberState};
 use troupe_protocol::error::Code;
 use troupe_protocol::id::NodeId;
@@ -23,7 +23,7 @@ use crate::CallOutcome;
 const ANSWERED_WITHIN: Duration = Duration::from_secs(2);
 
 /// The calls that ran on a node when it failed.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+#[derive(Debug, Clone, Default, PartialEq)]
 pub struct UnknownCalls {
     /// Calls with an unknown outcome, without long calls and the calls that another node has recorded.
     pub calls: u32,
@@ -31,6 +31,8 @@ pub struct UnknownCalls {
     pub long_calls: u32,
     /// Whether the node's latest notes were found. Otherwise there may have been more calls.
     pub is_certain: bool,
+    /// The records of both kinds of calls.
+    pub records: Vec<CallRecord>,
 }
 
 /// The notes of all nodes that count as records.
@@ -227,6 +229,7 @@ impl RecordsContext {
             calls: (unknown.len() - long_calls) as u32,
             long_calls: long_calls as u32,
             is_certain: present_run == Some(&run.generation) || (has_sheet && has_latest),
+            records: unknown.into_iter().map(|found| found.record).collect(),
         })
     }
 }

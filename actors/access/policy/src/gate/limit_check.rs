@@ -4,6 +4,7 @@ use std::fmt;
 use std::time::Duration;
 
 use futures::future::BoxFuture;
+use troupe_protocol::call_record::Decider;
 use troupe_protocol::server::ServerName;
 
 use crate::call::recorder::CallSource;
@@ -82,4 +83,6 @@ pub struct RetryAfter {
     pub after: Duration,
     /// Which limit, in words: "limit \"daily\" (60 calls per minute) is reached".
     pub reason: String,
+    /// For the record of calls.
+    pub decider: Option<Box<Decider>>,
 }

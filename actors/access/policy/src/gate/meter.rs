@@ -1,7 +1,7 @@
 //! Counts calls by server and tool, by client, and by duration.
 //!
-//! A call costs look-ups in immutable maps and a few atomic additions. Only a new name takes a lock. Clients choose names, so
-//! their number is bounded: calls with further names count as [`OTHER`].
+//! A call costs look-ups in immutable maps and a few atomic additions. Only a new name or a failure takes a lock. Clients choose
+//! names, so their number is bounded: calls with further names count as [`OTHER`].
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering::Relaxed};
@@ -10,13 +10,15 @@ use std::time::Duration;
 use arc_swap::ArcSwap;
 use parking_lot::Mutex;
 use troupe_protocol::call_record::CallRecordOutcome;
+use troupe_protocol::error::Code;
 use troupe_protocol::mcp::method;
 use troupe_protocol::metric::Distribution;
 use troupe_runtime::FastMap;
 
+use super::early;
 use super::interruptions::Interruptions;
 use super::recording::CALLS;
-use crate::call::recorder::FinishedCall;
+use crate::call::recorder::{CallOutcome, FinishedCall};
 
 /// The name under which calls count when there are too many names.
 pub const OTHER: &str = "_other";
@@ -56,12 +58,16 @@ const BOUNDS_US: [u64; 17] = [
     300_000_000,
 ];
 
+/// Why a request ended without its result.
+type Cause = (CallRecordOutcome, Option<Code>);
+
 /// Counts all calls of a node. See the module.
 #[derive(Debug)]
 pub struct CallMeter {
     pub interruptions: Interruptions,
     servers: Names<ServerMeter>,
     clients: Names<OutcomeCounts>,
+    causes: Mutex<FastMap<Cause, u64>>,
     servers_left: AtomicUsize,
     tools_left: AtomicUsize,
     unanswered_tools_left: AtomicUsize,
@@ -74,6 +80,8 @@ pub struct CallFigures {
     pub tools: Vec<ToolCalls>,
     pub clients: Vec<ClientCalls>,
     pub durations: Vec<CallDurations>,
+    /// The requests without a result, also those that reached no server.
+    pub causes: Vec<(Cause, u64)>,
 }
 
 /// The calls of one tool.
@@ -107,6 +115,7 @@ impl Default for CallMeter {
             interruptions: Interruptions::default(),
             servers: Names::default(),
             clients: Names::default(),
+            causes: Mutex::default(),
             servers_left: AtomicUsize::new(SERVERS_MAX),
             tools_left: AtomicUsize::new(TOOLS_MAX),
             unanswered_tools_left: AtomicUsize::new(UNANSWERED_TOOLS_MAX),
@@ -119,6 +128,7 @@ impl CallMeter {
     /// Counts a call that has ended, or was refused.
     pub fn count(&self, call: &FinishedCall) {
         let (outcome, _) = call.outcome.in_record();
+        self.count_cause(call.outcome);
         // Addresses of resources may hold secrets and are not bounded.
         let tool = call.name.as_deref().filter(|_| call.method == method::TOOLS_CALL);
         let tools_left = match outcome {
@@ -139,9 +149,22 @@ impl CallMeter {
         });
     }
 
+    pub(super) fn count_cause(&self, outcome: CallOutcome) {
+        let has_failed = outcome != CallOutcome::Succeeded;
+        // A request can still fail after its server has answered.
+        early::set_counted(has_failed);
+        if has_failed {
+            *self.causes.lock().entry(outcome.in_record()).or_default() += 1;
+        }
+    }
+
     /// What was counted until now, by name.
     pub fn figures(&self) -> CallFigures {
         let mut figures = CallFigures::default();
+        figures.causes.extend(self.causes.lock().clone());
+        figures
+            .causes
+            .sort_by_key(|((outcome, code), _)| (*code, *outcome as u8));
         self.servers.each(|server, meter| {
             meter.tools.each(|tool, counts| {
                 let outcomes = counts.figures();
@@ -286,11 +309,10 @@ impl DurationCounts {
 #[cfg(test)]
 mod tests {
     #![allow(clippy::unwrap_used)]
-    use troupe_protocol::error::Code;
     use troupe_protocol::server::ServerName;
 
     use super::*;
-    use crate::call::recorder::{CallOutcome, CallSource};
+    use crate::call::recorder::CallSource;
 
     fn call(server: &str, tool: &str, outcome: CallOutcome) -> FinishedCall {
         FinishedCall {
@@ -302,6 +324,7 @@ mod tests {
             name: Some(tool.into()),
             params: None,
             rule: None,
+            decided_by: None,
             approved_by: None,
             guards: Vec::new(),
             error: None,

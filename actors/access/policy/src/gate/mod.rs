@@ -8,9 +8,10 @@
 //!
 //! # Layout
 //! - [`permit`]: the right to one request; [`pre_check`]: the check before guards see a call; [`holding`]: approvals and guards
-//! - [`limit_check`]: what limits plug in here; [`recording`]: what the record gets
+//! - [`limit_check`]: what limits plug in here; [`recording`]: what the record gets; [`early`]: requests that end before they enter
 //! - [`meter`]: counts of all calls; [`interruptions`]: calls during which a node failed
 
+pub mod early;
 mod holding;
 pub(crate) mod interruptions;
 pub(crate) mod limit_check;
@@ -25,6 +26,7 @@ use std::sync::{Arc, LazyLock, OnceLock};
 use tokio::sync::watch;
 use troupe_outbound::UpstreamError;
 use troupe_protocol::access::{Principal, RuleId, ToolAnnotations};
+use troupe_protocol::call_record::{Decider, DeciderKind};
 use troupe_protocol::error::{Code, Coded};
 use troupe_protocol::mcp::{Descriptor, ListKind, method};
 use troupe_protocol::server::ServerName;
@@ -69,6 +71,8 @@ pub struct Denial {
     pub rule: Option<RuleId>,
     /// Why, in words.
     pub reason: String,
+    /// For the record of calls.
+    pub decider: Option<Box<Decider>>,
 }
 
 impl Coded for CallRefused {
@@ -93,7 +97,7 @@ impl CallRefused {
                 server,
                 what,
             },
-            Self::Limited(RetryAfter { after, reason }) => UpstreamError::LimitReached {
+            Self::Limited(RetryAfter { after, reason, .. }) => UpstreamError::LimitReached {
                 server,
                 reason,
                 retry_in_ms: u64::try_from(after.as_millis()).unwrap_or(u64::MAX),
@@ -103,7 +107,7 @@ impl CallRefused {
 }
 
 impl Denial {
-    fn of(policy: &Policy, decision: Decision) -> Self {
+    fn of(policy: &Policy, decision: Decision, decider: Option<Box<Decider>>) -> Self {
         let reason = match decision.rule.and_then(|rule| policy.rule(rule)) {
             Some(rule) if rule.definition.note.is_empty() => {
                 format!("{} (rule {})", decision.reason, rule.id)
@@ -114,6 +118,16 @@ impl Denial {
         Self {
             rule: decision.rule,
             reason,
+            decider,
+        }
+    }
+
+    /// The node cannot check the request. The record gets `cause`, because the reason may quote the request.
+    fn unchecked(reason: String, cause: &str) -> Self {
+        Self {
+            rule: None,
+            reason,
+            decider: Some(Decider::boxed(DeciderKind::Node, "", cause)),
         }
     }
 }
@@ -268,28 +282,31 @@ impl CallGate {
         let name = context.name();
         let tool = name.as_deref().filter(|_| context.method == method::TOOLS_CALL);
         let record = |rule| self.open_record(context, &caller, name.as_deref(), rule);
-        let refuse = |rule, refused: CallRefused| {
-            if let Some(record) = record(rule) {
+        let refuse = |rule, decider, refused: CallRefused| {
+            if let Some(mut record) = record(rule) {
+                record.decided_by(decider);
                 record.end(CallOutcome::Refused(refused.code()));
             }
             Err(refused)
         };
         let decision = match self.judge(policy, &caller, context, tool) {
             Ok(decision) => decision,
-            Err(denial) => return refuse(denial.rule, CallRefused::Denied(denial.reason)),
+            Err(denial) => return refuse(denial.rule, denial.decider, CallRefused::Denied(denial.reason)),
         };
         let rule = decision.rule;
         if let Some(needed) = holding::needed(policy, &caller, &decision, context, tool) {
             return match tool {
                 Some(_) => Err(CallRefused::NeedsApproval(Box::new(needed))),
                 // Only calls of tools can be approved.
-                None => refuse(rule, CallRefused::Denied(NOT_APPROVABLE.to_owned())),
+                None => refuse(rule, None, CallRefused::Denied(NOT_APPROVABLE.to_owned())),
             };
         }
         let limits = self.limits.get().filter(|_| context.counted_as().is_some());
         let admitted = limits.map(|limits| limits.admit(&caller, context.server, tool, context.source));
         let limit = match admitted {
-            Some(Err(limited)) => return refuse(rule, CallRefused::Limited(limited)),
+            Some(Err(limited)) => {
+                return refuse(rule, limited.decider.clone(), CallRefused::Limited(limited));
+            }
             Some(Ok(permit)) => permit,
             None => LimitPermit::default(),
         };
@@ -310,7 +327,7 @@ impl CallGate {
         };
         if policy.is_out_of_date() {
             let reason = "the node has been cut off from the majority of its cluster for too long".to_owned();
-            return Err(Denial { rule: None, reason });
+            return Err(Denial::unchecked(reason, "the node was cut off from its cluster"));
         }
         let policy = policy.load();
         let name = context.name();
@@ -330,11 +347,13 @@ impl CallGate {
         let limits = self.limits.get();
         let is_selective = policy.is_selective(caller) || limits.is_some_and(|limits| limits.is_selective());
         let action = context.action(tool, is_selective);
-        let action = action.map_err(|reason| Denial { rule: None, reason })?;
+        let action =
+            action.map_err(|reason| Denial::unchecked(reason, "its name or arguments were ambiguous"))?;
         let decision = policy.decide(caller, context.server.as_str(), &action);
-        match decision.allowed {
-            true => Ok(decision),
-            false => Err(Denial::of(policy, decision)),
+        if decision.allowed {
+            return Ok(decision);
         }
+        let decider = policy.decider(decision, caller, context.server.as_str(), &action);
+        Err(Denial::of(policy, decision, decider))
     }
 }

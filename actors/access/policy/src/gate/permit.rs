@@ -9,6 +9,7 @@ use tokio::sync::watch;
 use tokio::time::Instant;
 use troupe_outbound::UpstreamError;
 use troupe_protocol::access::RuleId;
+use troupe_protocol::call_record::Decider;
 use troupe_protocol::error::{Code, Coded};
 use troupe_protocol::jsonrpc::{RawReply, edit};
 use troupe_protocol::time::Timestamp;
@@ -49,6 +50,7 @@ impl CallPermit {
         match pending.await {
             Ok(permit) => self.limit = permit,
             Err(limited) => {
+                self.decided_by(limited.decider.clone());
                 let refused = CallRefused::Limited(limited);
                 if let Some(record) = self.record.take() {
                     record.end(CallOutcome::Refused(refused.code()));
@@ -107,6 +109,13 @@ impl CallPermit {
     pub fn note(&mut self, guards: Vec<String>) {
         if let Some(record) = &mut self.record {
             record.note(guards);
+        }
+    }
+
+    /// Notes in the record what ends the call.
+    pub fn decided_by(&mut self, decider: Option<Box<Decider>>) {
+        if let Some(record) = &mut self.record {
+            record.decided_by(decider);
         }
     }
 
@@ -205,6 +214,12 @@ impl OpenRecord {
         }
     }
 
+    pub fn decided_by(&mut self, decider: Option<Box<Decider>>) {
+        if let Some(call) = &mut self.call {
+            call.decided_by = decider;
+        }
+    }
+
     /// Records the call without its parameters.
     pub fn forget_params(&mut self) {
         if let Some(call) = &mut self.call {
@@ -222,6 +237,10 @@ impl OpenRecord {
 impl Drop for OpenRecord {
     fn drop(&mut self) {
         if let Some(mut call) = self.call.take() {
+            // The caller has not given up, and the server is not at fault.
+            if std::thread::panicking() && call.outcome.in_record() == CallOutcome::Abandoned.in_record() {
+                call.outcome = CallOutcome::Failed(Code::Internal);
+            }
             call.duration = self.began.elapsed();
             call.interrupted_by = self.meter.interruptions.end(&call);
             self.meter.count(&call);
@@ -263,6 +282,7 @@ mod tests {
             name: None,
             params: None,
             rule: None,
+            decided_by: None,
             approved_by: None,
             guards: Vec::new(),
             error: None,
@@ -291,6 +311,19 @@ mod tests {
         }));
         let call = recorder.0.lock().take().unwrap();
         assert_eq!(call.outcome, CallOutcome::Refused(Code::GuardRefused));
+    }
+
+    #[test]
+    fn a_call_that_a_panic_ends_counts_as_an_internal_error() {
+        let recorder = Arc::new(LastCall::default());
+        let record = OpenRecord::begin(Arc::default(), Some(recorder.clone()), call(0));
+        let handler = std::panic::AssertUnwindSafe(move || {
+            let _running = record;
+            panic!("a defect");
+        });
+        let _ = std::panic::catch_unwind::<_, ()>(handler);
+        let call = recorder.0.lock().take().unwrap();
+        assert_eq!(call.outcome, CallOutcome::Failed(Code::Internal));
     }
 
     #[tokio::test(start_paused = true)]

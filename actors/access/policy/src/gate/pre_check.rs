@@ -18,19 +18,25 @@ impl CallGate {
         let caller = policy.caller(context.principal);
         let name = context.name();
         let tool = name.as_deref().filter(|_| context.is_tool_call());
-        let refuse = |rule, refused: CallRefused| {
-            self.record_refusal(context, rule, refused.code(), Vec::new());
+        let refuse = |rule, decider, refused: CallRefused| {
+            self.record_refusal(context, rule, refused.code(), Vec::new(), decider);
             refused
         };
         let decision = self
             .judge(&policy, &caller, context, tool)
-            .map_err(|denial| refuse(denial.rule, CallRefused::Denied(denial.reason)))?;
+            .map_err(|denial| refuse(denial.rule, denial.decider, CallRefused::Denied(denial.reason)))?;
         let limits = self.limits.get().filter(|_| context.counted_as().is_some());
         let Some(limits) = limits else {
             return Ok(());
         };
         let checked = limits.check_room(&caller, context.server, tool, context.source);
         let room = checked.await;
-        room.map_err(|limited| refuse(decision.rule, CallRefused::Limited(limited)))
+        room.map_err(|limited| {
+            refuse(
+                decision.rule,
+                limited.decider.clone(),
+                CallRefused::Limited(limited),
+            )
+        })
     }
 }

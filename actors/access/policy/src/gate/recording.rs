@@ -4,14 +4,14 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use compact_str::CompactString;
-use tokio::time::Instant;
 use troupe_protocol::access::RuleId;
+use troupe_protocol::call_record::Decider;
 use troupe_protocol::error::Code;
 use troupe_protocol::mcp::method;
 
-use super::CallGate;
 use super::meter::CallMeter;
 use super::permit::OpenRecord;
+use super::{CallGate, early};
 use crate::call::CallContext;
 use crate::call::recorder::{CallOutcome, FinishedCall};
 use crate::rules::caller::Caller;
@@ -53,10 +53,27 @@ impl CallGate {
         name: Option<&str>,
         rule: Option<RuleId>,
     ) -> Option<OpenRecord> {
+        let call = self.new_call(context, caller, name, rule)?;
+        early::set_counted(true);
+        let record = OpenRecord::begin(Arc::clone(&self.meter), self.recorder.get().cloned(), call);
+        Some(match context.began {
+            Some(began) => record.since(began),
+            None => record,
+        })
+    }
+
+    /// The data of such a call.
+    pub(super) fn new_call(
+        &self,
+        context: &CallContext<'_>,
+        caller: &Caller<'_>,
+        name: Option<&str>,
+        rule: Option<RuleId>,
+    ) -> Option<FinishedCall> {
         let method = context.counted_as()?;
         let recorder = self.recorder.get();
         let keep_params = |params| recorder.and_then(|recorder| recorder.keep_params(params));
-        let finished = FinishedCall {
+        Some(FinishedCall {
             source: context.source.clone(),
             principal: context.principal.name.as_str().into(),
             user: caller.user().map(|user| user.name.as_str().into()),
@@ -65,6 +82,7 @@ impl CallGate {
             name: name.map(recorded_name),
             params: context.params.and_then(keep_params),
             rule,
+            decided_by: None,
             approved_by: context.approved.map(|approved| approved.by.clone()),
             guards: Vec::new(),
             error: None,
@@ -73,26 +91,20 @@ impl CallGate {
             began_at: jiff::Timestamp::now().into(),
             duration: Duration::ZERO,
             outcome: CallOutcome::Abandoned,
-        };
-        let record = OpenRecord::begin(Arc::clone(&self.meter), recorder.cloned(), finished);
-        Some(match context.began {
-            Some(began) => record.since(began),
-            None => record,
         })
+    }
+
+    /// The record of a call that ends without entering; nothing for other requests.
+    pub(super) fn open_unsent(&self, context: &CallContext<'_>, rule: Option<RuleId>) -> Option<OpenRecord> {
+        let policy = self.policy.get().map(PolicyHandle::load_full).unwrap_or_default();
+        let caller = policy.caller(context.principal);
+        self.open_record(context, &caller, context.name().as_deref(), rule)
     }
 
     /// Counts and records a call whose server could not be connected to. The result is the call's method; nothing for other
     /// requests.
-    pub fn record_unsent(
-        &self,
-        context: &CallContext<'_>,
-        began: Instant,
-        code: Code,
-    ) -> Option<&'static str> {
-        let policy = self.policy.get().map(PolicyHandle::load_full).unwrap_or_default();
-        let caller = policy.caller(context.principal);
-        let record = self.open_record(context, &caller, context.name().as_deref(), None)?;
-        record.since(began).end(CallOutcome::Failed(code));
+    pub fn record_unsent(&self, context: &CallContext<'_>, code: Code) -> Option<&'static str> {
+        self.open_unsent(context, None)?.end(CallOutcome::Failed(code));
         context.counted_as()
     }
 
@@ -104,10 +116,9 @@ impl CallGate {
         rule: Option<RuleId>,
         code: Code,
         guards: Vec<String>,
+        decider: Option<Box<Decider>>,
     ) {
-        let policy = self.policy.get().map(PolicyHandle::load_full).unwrap_or_default();
-        let caller = policy.caller(context.principal);
-        if let Some(mut record) = self.open_record(context, &caller, context.name().as_deref(), rule) {
+        if let Some(mut record) = self.open_unsent(context, rule) {
             if matches!(
                 code,
                 Code::GuardRefused | Code::ArgumentsInvalid | Code::LimitReached
@@ -115,6 +126,7 @@ impl CallGate {
                 record.forget_params();
             }
             record.note(guards);
+            record.decided_by(decider);
             record.end(CallOutcome::Refused(code));
         }
     }

@@ -5,6 +5,7 @@ use serde_json::value::RawValue;
 use troupe_outbound::UpstreamError;
 use troupe_protocol::access::Role;
 use troupe_protocol::call_approval::{CallApproval, CallApprovalDecision};
+use troupe_protocol::call_record::{Decider, DeciderKind};
 use troupe_protocol::cluster::ClusterFormat;
 use troupe_protocol::error::Code;
 use troupe_protocol::guard::{Guard, GuardAction, GuardPlace, GuardWebhook};
@@ -128,21 +129,22 @@ impl GuardsHandle {
         }
     }
 
-    /// Checks the reply of a server, and stores large results.
+    /// Checks the reply of a server, and stores large results. Also returns notes for the record, and the guard that withholds the
+    /// reply.
     pub async fn check_reply(
         &self,
         request: &CallContext<'_>,
         era: Era,
         reply: RawReply,
         deadline: Deadline,
-    ) -> (Result<RawReply, UpstreamError>, Vec<String>) {
+    ) -> (Result<RawReply, UpstreamError>, Vec<String>, Option<Box<Decider>>) {
         let list = LISTS.into_iter().find(|kind| kind.method() == request.method);
         if let (Some(kind), RawReply::Result(_)) = (list, &reply) {
             let page = match kind {
                 ListKind::Tools => self.shown_page(request.server, reply),
                 _ => reply,
             };
-            return (Ok(self.masked_page(request, kind, page)), Vec::new());
+            return (Ok(self.masked_page(request, kind, page)), Vec::new(), None);
         }
         let name = request.name();
         let part = self.part(request, name.as_deref(), GuardPlace::Results);
@@ -151,14 +153,19 @@ impl GuardsHandle {
             changed, mut notes, ..
         } = match self.check(&part, Some(text), deadline).await {
             Ok(checked) => checked,
-            Err(GuardRefusal { code, reason, notes }) => {
+            Err(GuardRefusal {
+                code,
+                reason,
+                notes,
+                decider,
+            }) => {
                 let withheld = UpstreamError::Withheld {
                     server: request.server.clone(),
                     what: request.subject(),
                     reason,
                     code,
                 };
-                return (Err(withheld), notes);
+                return (Err(withheld), notes, Some(decider));
             }
         };
         let reply = match (reply, changed) {
@@ -167,14 +174,14 @@ impl GuardsHandle {
             (reply, None) => reply,
         };
         let RawReply::Result(result) = &reply else {
-            return (Ok(reply), notes);
+            return (Ok(reply), notes, None);
         };
         match self.keep(&part, era, result).await {
             Some(link) => {
                 notes.push("replaced a large result with a link".to_owned());
-                (Ok(RawReply::Result(link)), notes)
+                (Ok(RawReply::Result(link)), notes, None)
             }
-            None => (Ok(reply), notes),
+            None => (Ok(reply), notes, None),
         }
     }
 
@@ -249,9 +256,10 @@ impl GuardsHandle {
             },
         };
         let verdict = webhook::ask(webhook, &self.context.vault, &event, deadline).await;
-        let refused = |reason: String| GuardRefusal {
+        let refused = |what: &str, reason: String| GuardRefusal {
             code: Code::GuardRefused,
             notes: vec![format!("{}: refused", guard.name)],
+            decider: part.decider(guard, what),
             reason,
         };
         match verdict {
@@ -265,11 +273,14 @@ impl GuardsHandle {
                     let changed = if is_result { result } else { arguments };
                     let changed = changed.filter(|changed| changed.get().starts_with('{'));
                     let missing = || {
-                        refused(format!(
-                            "the webhook of guard {:?} returned no valid replacement for the {}; an administrator must \
+                        refused(
+                            "got no valid replacement from its webhook for",
+                            format!(
+                                "the webhook of guard {:?} returned no valid replacement for the {}; an administrator must \
                              correct the webhook",
-                            guard.name, part.place
-                        ))
+                                guard.name, part.place
+                            ),
+                        )
                     };
                     notes.push(format!("{}: changed {}", guard.name, part.place));
                     changed.ok_or_else(missing).map(Some)
@@ -277,10 +288,10 @@ impl GuardsHandle {
                 VerdictAction::Refuse | VerdictAction::Reject => {
                     let reason = reason.unwrap_or_else(|| "not given".to_owned());
                     let what = if is_result { "result" } else { "call" };
-                    Err(refused(format!(
-                        "guard {:?} refused the {what} (reason: {reason})",
-                        guard.name
-                    )))
+                    Err(refused(
+                        "was told by its webhook to refuse",
+                        format!("guard {:?} refused the {what} (reason: {reason})", guard.name),
+                    ))
                 }
                 VerdictAction::Allow | VerdictAction::Approve => Ok(None),
             },
@@ -289,7 +300,10 @@ impl GuardsHandle {
                 match webhook.when_unavailable {
                     WhenUnavailable::Refuse => {
                         let is_admin = request.principal.may(Role::Admin);
-                        Err(refused(unavailable(&guard.name, &error, is_admin)))
+                        Err(refused(
+                            "got no verdict from its webhook on",
+                            unavailable(&guard.name, &error, is_admin),
+                        ))
                     }
                     WhenUnavailable::Allow => {
                         notes.push(format!("{}: unavailable", guard.name));
@@ -380,6 +394,15 @@ impl Part<'_> {
         view.about(self.place, Route::of(self.request), self.tool)
     }
 
+    /// A guard that refuses this part. `what` ends with the word that precedes "the arguments" or "the results".
+    fn decider(&self, guard: &Guard, what: &str) -> Box<Decider> {
+        let mut reason = format!("guard {:?} {what} the {}", guard.name, self.place);
+        if self.place == GuardPlace::Results {
+            reason.push_str(", after the server had run the call");
+        }
+        Decider::boxed(DeciderKind::Guard, &guard.name, reason)
+    }
+
     /// Whether the request has arguments that guards can change.
     fn has_arguments(&self) -> bool {
         matches!(self.request.method, method::TOOLS_CALL | method::PROMPTS_GET)
@@ -434,6 +457,7 @@ async fn find(
                 }
             ),
             notes: vec![format!("{}: refused {what} in {}", guard.name, part.place)],
+            decider: part.decider(guard, &format!("found {what} in")),
         };
         let Some(found) = look_through(seen, guard, part).await else {
             match action {

@@ -2,6 +2,7 @@
 
 use thiserror::Error;
 use troupe_protocol::access::SecretName;
+use troupe_protocol::call_record::Decider;
 use troupe_protocol::error::{Code, Coded};
 use troupe_runtime::AskError;
 use troupe_store::{StoreError, WriteError};
@@ -75,4 +76,5 @@ pub struct GuardRefusal {
     pub reason: String,
     /// For the record of calls.
     pub notes: Vec<String>,
+    pub decider: Box<Decider>,
 }

@@ -6,6 +6,7 @@ use std::sync::Arc;
 
 use serde_json::value::RawValue;
 use troupe_protocol::access::{Principal, SecretName};
+use troupe_protocol::call_record::{Decider, DeciderKind};
 use troupe_protocol::guard::{Guard, GuardDefinition, ToolChange};
 use troupe_protocol::jsonrpc::RawReply;
 use troupe_protocol::mcp::{Descriptor, Era};
@@ -179,6 +180,16 @@ impl GuardsHandle {
     /// Whether changed tools of the server are held.
     pub fn holds_tools_of(&self, server: &ServerName) -> bool {
         self.context.view.load().holds_tools_of(server)
+    }
+
+    /// The guard that holds the changed tools of a server, for the record of calls.
+    pub fn holder_of(&self, server: &ServerName) -> Option<Box<Decider>> {
+        let mut guards = self.list().into_iter();
+        let name = guards
+            .find(|guard| super::definition::holds_tools_of(&guard.definition, server))?
+            .name;
+        let reason = format!("guard {name:?} held the tool, whose changed definition had not been accepted");
+        Some(Decider::boxed(DeciderKind::Guard, &name, reason))
     }
 
     /// Whether a tool's definition has changed since it was accepted. The first definition counts as accepted once the tool is

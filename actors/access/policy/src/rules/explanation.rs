@@ -2,11 +2,12 @@
 //! arguments of a call. Pure.
 
 use troupe_protocol::access::{AccessRule, RuleEffect, RuleId, Via};
+use troupe_protocol::call_record::{Decider, DeciderKind};
 
 use super::action::{Action, Arguments, covers};
 use super::caller::Caller;
-use super::decision::{Policy, is_routing};
-use super::rule::Applies;
+use super::decision::{Decision, Policy, Reason, is_routing};
+use super::rule::{Applies, CompiledRule};
 
 /// The most rules that an explanation names.
 const RULES_SHOWN_MAX: usize = 10;
@@ -53,6 +54,69 @@ impl Policy {
         allowing.take(RULES_SHOWN_MAX).cloned().collect()
     }
 
+    /// What has refused an action, for the record of calls. `None` if the decision refuses nothing.
+    pub(crate) fn decider(
+        &self,
+        decision: Decision,
+        caller: &Caller<'_>,
+        server: &str,
+        action: &Action<'_>,
+    ) -> Option<Box<Decider>> {
+        let key = &caller.principal.name;
+        let of_key = |what: &str| Decider::boxed(DeciderKind::Key, key, format!("key {key:?} {what}"));
+        let rule = || self.rule(decision.rule?);
+        Some(match decision.reason {
+            Reason::Unrestricted | Reason::Allowed | Reason::Asks => return None,
+            Reason::Denied => of_rule(rule()?, "denied it"),
+            Reason::Unclear => of_rule(rule()?, "had a condition that could not be checked for it"),
+            Reason::NotAllowed => of_rule(
+                self.closing_rule(caller, server, action)?,
+                "closed the server to all calls that no rule allows, and none allowed this one",
+            ),
+            Reason::ClosedByDefault => {
+                let reason = "no access rule allowed it, and the server was closed by default";
+                Decider::boxed(DeciderKind::Default, "", reason)
+            }
+            Reason::OutOfScope => of_key("was restricted to other servers or tools"),
+            Reason::NotReadOnly => of_key("was restricted to tools that their server marks as read-only"),
+            Reason::KeyRevoked => of_key("had been revoked"),
+            Reason::KeyExpired => of_key("had expired"),
+            Reason::UserDeactivated => {
+                let user = caller.user().map_or(key, |user| &user.name);
+                Decider::boxed(
+                    DeciderKind::User,
+                    user,
+                    format!("the user of {key:?} was deactivated or removed"),
+                )
+            }
+        })
+    }
+
+    /// An allow rule of the server, or of the virtual server if it is the one that is closed to the action.
+    fn closing_rule<'a>(
+        &'a self,
+        caller: &Caller<'a>,
+        server: &'a str,
+        action: &Action<'_>,
+    ) -> Option<&'a AccessRule> {
+        let mut rules: Vec<&CompiledRule> = self.rules_about(caller.via(), server).collect();
+        rules.retain(|compiled| compiled.rule.definition.effect == RuleEffect::Allow);
+        // The caller's own rule is the one to widen.
+        rules.sort_by_key(|compiled| !compiled.is_for(caller));
+        let is_server_open = is_routing(server, action)
+            || rules.iter().any(|compiled| {
+                compiled.is_about(server) && compiled.applies_at(caller, server, action).permits()
+            });
+        if !is_server_open
+            && let Some(compiled) = rules.iter().copied().find(|compiled| compiled.is_about(server))
+        {
+            return Some(&compiled.rule);
+        }
+        let via = caller.via()?;
+        rules.retain(|compiled| compiled.is_about_virtual(via, server));
+        rules.first().copied().map(|compiled| &compiled.rule)
+    }
+
     /// The rule whose condition decides about a permitted call once its arguments are known. `None` if the decision is the same for
     /// all arguments.
     pub fn rule_on_arguments(
@@ -79,6 +143,14 @@ impl Policy {
             .or_else(|| unless_certain(RuleEffect::Allow))
             .or_else(|| unless_certain(RuleEffect::Ask))
     }
+}
+
+fn of_rule(rule: &AccessRule, what: &str) -> Box<Decider> {
+    let id = rule.id.to_string();
+    let name = rule.definition.name.as_ref().unwrap_or(&id);
+    let mut decider = Decider::boxed(DeciderKind::Rule, name, format!("access rule {name:?} {what}"));
+    decider.rule = Some(id);
+    decider
 }
 
 /// `deny delete_* (rule ID)`

@@ -4,8 +4,8 @@ use std::collections::{BTreeMap, HashMap, HashSet};
 use std::sync::Arc;
 
 use troupe_protocol::access::{
-    AccessImpact, AccessMatrix, AccessRow, AffectedCalls, Principal, Role, RuleCaller, RuleEffect, User,
-    UserId, UserKind, Via,
+    AccessImpact, AccessMatrix, AccessRow, AffectedCalls, Principal, Role, RuleCaller, RuleEffect, RuleId,
+    User, UserId, UserKind, Via,
 };
 use troupe_protocol::setup::Expectation;
 use troupe_protocol::time::Timestamp;
@@ -14,11 +14,13 @@ use troupe_registry::VirtualServer;
 use ulid::Ulid;
 
 use super::action::{Action, Arguments};
+use super::caller::Caller;
 use super::decision::Policy;
 use super::impact::{Known, annotations_to_try, impact_of};
 
 /// The words for all calls of a server, and of a virtual server that has only tools.
 const EVERYTHING: [&str; 2] = ["resources, prompts, all tools", "all tools"];
+const CELL_RULES_MAX: usize = 5;
 
 impl Policy {
     /// All users, then all keys.
@@ -111,40 +113,61 @@ impl Policy {
                 policy.caller(principal),
             );
             let cell = |server: &String| {
-                let Some(calls) = gains.and_then(|gains| gains.get(server.as_str())) else {
-                    return String::new();
-                };
                 let own_name = server.strip_prefix("virtual/");
-                let is_all = EVERYTHING[..if own_name.is_some() { 2 } else { 1 }].contains(calls);
                 let behind = known
                     .virtual_servers
                     .iter()
                     .filter(|(known, _)| Some(known.name.as_str()) == own_name);
                 let behind: Vec<_> = behind.flat_map(|(known, _)| known.servers()).collect();
-                let names = behind
-                    .iter()
-                    .map(|name| name.as_str())
-                    .chain([own_name.unwrap_or(server)]);
-                let mut rules = names.flat_map(|name| policy.rules_about(None, name));
+                let behind = behind.iter().map(|name| name.as_str());
+                let names: Vec<&str> = [own_name.unwrap_or(server)].into_iter().chain(behind).collect();
+                let calls = gains.and_then(|gains| gains.get(server.as_str()));
+                let ids = policy.deciding_rules(&named, &names, calls.is_some());
+                let Some(calls) = calls else {
+                    return (String::new(), ids);
+                };
+                let is_all = EVERYTHING[..if own_name.is_some() { 2 } else { 1 }].contains(calls);
+                let mut rules = names.iter().flat_map(|name| policy.rules_about(None, name));
                 let asks =
                     rules.any(|rule| rule.rule.definition.effect == RuleEffect::Ask && rule.is_for(&named));
-                format!(
+                let text = format!(
                     "{}{}",
                     if is_all { "all" } else { *calls },
                     if asks { "; approval may be required" } else { "" }
-                )
+                );
+                (text, ids)
             };
-            AccessRow {
-                caller,
-                calls: servers.iter().map(cell).collect(),
-            }
+            let (calls, rules): (Vec<String>, Vec<Vec<RuleId>>) = servers.iter().map(cell).unzip();
+            (AccessRow { caller, calls }, rules)
         };
-        let rows = callers.into_iter().zip(&known.principals).map(row).collect();
+        let (rows, rules) = callers.into_iter().zip(&known.principals).map(row).unzip();
         AccessMatrix {
             rows,
+            rules,
             warnings: impact.warnings.clone(),
             servers,
         }
+    }
+
+    /// The rules behind a cell of the matrix; see [`AccessMatrix::rules`].
+    fn deciding_rules(&self, caller: &Caller<'_>, servers: &[&str], may_use: bool) -> Vec<RuleId> {
+        let mut found = Vec::new();
+        for compiled in servers.iter().flat_map(|name| self.rules_about(None, name)) {
+            let rank = match (compiled.rule.definition.effect, compiled.is_for(caller)) {
+                (RuleEffect::Deny, true) => 0,
+                (RuleEffect::Ask, true) if may_use => 1,
+                (RuleEffect::Allow, true) => 2,
+                (RuleEffect::Allow, false) if !may_use => 3,
+                _ => continue,
+            };
+            found.push((rank, compiled.rule.id));
+        }
+        if found.iter().any(|(rank, _)| *rank == 2) {
+            found.retain(|(rank, _)| *rank < 3);
+        }
+        found.sort_unstable();
+        found.dedup();
+        found.into_iter().map(|(_, id)| id).take(CELL_RULES_MAX).collect()
     }
 
     /// What changes for callers when users, groups, rules and servers change together. Of users whom the rules cannot tell apart, only one

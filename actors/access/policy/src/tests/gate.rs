@@ -43,6 +43,7 @@ impl LimitCheck for OneAtOnce {
             _ => Err(RetryAfter {
                 after: Duration::from_secs(1),
                 reason: "one call at once".to_owned(),
+                decider: None,
             }),
         }
     }
@@ -175,7 +176,7 @@ fn the_record_does_not_have_arguments_that_a_guard_refuses() {
     let source = &CallSource::Mcp;
     let call = CallContext::new(source, &principal, &server, method::TOOLS_CALL, Some(&params));
     for code in [Code::ApprovalRejected, Code::GuardRefused, Code::LimitReached] {
-        gate.record_refusal(&call, None, code, Vec::new());
+        gate.record_refusal(&call, None, code, Vec::new(), None);
     }
     let calls = kept.0.lock();
     let has_params: Vec<bool> = calls.iter().map(|call| call.params.is_some()).collect();
@@ -206,6 +207,7 @@ impl LimitCheck for Exhausted {
         let limited = RetryAfter {
             after: Duration::from_secs(1),
             reason: "limit reached".to_owned(),
+            decider: None,
         };
         Box::pin(std::future::ready(Err(limited)))
     }

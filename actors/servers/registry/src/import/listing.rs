@@ -33,6 +33,7 @@ impl ListedVersion {
         let entry = server_json::unwrapped(entry);
         let name: String = entry["name"]
             .as_str()
+            .filter(|name| !name.is_empty())
             .unwrap_or("an entry without a name")
             .chars()
             .take(200)

@@ -116,6 +116,16 @@ fn lists_are_filtered_sorted_and_paged() {
     assert_eq!(names(&list(json!({"sort": "latency"}))), ["c", "a", "b", "d"]);
     assert_eq!(names(&list(json!({"sort": "-latency"}))), ["a", "c", "b", "d"]);
     assert_eq!(names(&list(json!({"sort": "status"}))), ["b", "d", "a", "c"]);
+    let (by_status, failing) = (query(json!({"sort": "status"})), BTreeSet::from(["c".to_owned()]));
+    let judged = view.list_judged(
+        &by_status,
+        &health,
+        &failing,
+        Audience::Others,
+        |_| true,
+        |_| true,
+    );
+    assert_eq!(names(&judged.unwrap()), ["b", "c", "d", "a"]);
     assert_eq!(names(&list(json!({"sort": "-name"}))), ["d", "c", "b", "a"]);
 
     let first = list(json!({"limit": 3}));

@@ -3,6 +3,7 @@
 use std::fmt::Write;
 
 use troupe_protocol::{
+    health::HealthStatus,
     mcp::Era,
     server::{ServerDetail, ServerPage, ServerSummary, Transport},
     text::escaped,
@@ -11,14 +12,23 @@ use troupe_protocol::{
 use super::{answer_within, placement, status_name};
 use crate::output::{Table, ago, duration, in_one_line, or_dash, shortened};
 
+fn state_of(server: &ServerSummary) -> &'static str {
+    match server.status {
+        HealthStatus::Online | HealthStatus::Degraded | HealthStatus::Testing if server.is_failing => {
+            "failing"
+        }
+        status => status_name(status),
+    }
+}
+
 fn status_of(server: &ServerSummary) -> String {
     let progress = server
         .starting
         .as_ref()
         .and_then(|progress| progress.text.as_deref());
     match progress.or(server.idle.then_some("idle")) {
-        Some(detail) => format!("{} ({detail})", status_name(server.status)),
-        None => status_name(server.status).to_owned(),
+        Some(detail) => format!("{} ({detail})", state_of(server)),
+        None => state_of(server).to_owned(),
     }
 }
 
@@ -48,7 +58,7 @@ pub fn list_in_words(page: ServerPage) -> String {
 
 pub fn detail_in_words(detail: ServerDetail) -> String {
     let server = &detail.summary;
-    let mut text = format!("{}: {}\n", server.name, status_name(server.status));
+    let mut text = format!("{}: {}\n", server.name, state_of(server));
     let mut line = |label: &str, value: String| {
         if value != "-" && !value.is_empty() {
             let _ = writeln!(text, "  {label:<13} {}", escaped(&value));

@@ -6,7 +6,7 @@ use troupe_protocol::{
     access::{AuditEvent, AuditPage},
     api::Page,
     id::{CorrelationId, NodeId},
-    observe::{ActorReport, ActorTree, DeadLetter, DeadLetters},
+    observe::{ActorReport, DeadLetter, DeadLetters},
     trace::{Span, Trace, TraceSummary},
     upstream::{CallInFlight, LogLine},
 };
@@ -35,15 +35,6 @@ located!(ActorReport, DeadLetter, CallInFlight, Span);
 impl Located for AuditEvent {
     fn locate(&mut self, node: NodeId) {
         self.node = self.node.or(Some(node));
-    }
-}
-
-impl Located for ActorTree {
-    fn locate(&mut self, node: NodeId) {
-        self.report.locate(node);
-        for child in &mut self.children {
-            child.locate(node);
-        }
     }
 }
 

@@ -1,6 +1,7 @@
 //! Calls of tools, resources and prompts that clients made through this node.
 
 use troupe_policy::CallFigures;
+use troupe_protocol::call_fault::fault;
 use troupe_protocol::metric::MetricKind;
 
 use super::Figures;
@@ -35,6 +36,21 @@ pub fn add(figures: &mut Figures, calls: &CallFigures) {
             ];
             by_client.add(labels, count);
         }
+    }
+    let by_cause = figures.family(
+        MetricKind::Counter,
+        "troupe_requests_without_result",
+        "Requests for servers that ended without their result, also those that reached no server. The cause is an error code, or \
+         empty; the fault is server, caller, troupe, or none for normal steps such as a sign-in",
+    );
+    for &((outcome, code), count) in &calls.causes {
+        let side: &str = fault(outcome, code).map_or("none", Into::into);
+        let labels = vec![
+            ("outcome", outcome.to_string()),
+            ("cause", code.map(|code| code.to_string()).unwrap_or_default()),
+            ("fault", side.to_owned()),
+        ];
+        by_cause.add(labels, count);
     }
     let durations = figures.family(
         MetricKind::Histogram,

@@ -14,6 +14,8 @@ pub(crate) mod process;
 mod storage;
 mod text;
 
+use std::collections::BTreeMap;
+
 use axum::{
     extract::State,
     response::{IntoResponse, Response},
@@ -23,9 +25,10 @@ use troupe_edge::certificates::CertificateStore;
 use troupe_models::endpoint::usage::EndpointTotals;
 use troupe_policy::call_records::CallRecordsHandle;
 use troupe_protocol::{
-    api::NodeStatus,
+    api::{NodeStatus, Severity, Warning},
     health::HealthStatus,
     metric::{MetricFamily, MetricKind, MetricLabels, MetricValue},
+    server::name::BUILTIN_SERVER,
     time::Timestamp,
 };
 
@@ -79,6 +82,7 @@ pub async fn gather(state: &ApiState) -> Vec<MetricFamily> {
     storage::add(&mut figures, state, &status);
     capacity(&mut figures, state);
     servers(&mut figures, state);
+    warnings(&mut figures, state, &status.warnings).await;
     calls::add(&mut figures, &state.upstreams.gate().meter().figures());
     endpoints(&mut figures, state);
     language_models::add(&mut figures, &state.router.language_models().all());
@@ -204,6 +208,46 @@ fn servers(figures: &mut Figures, state: &ApiState) {
             Some(HealthStatus::Offline) => up.add(label("server", &server.name), false),
             Some(HealthStatus::Testing | HealthStatus::Disabled) | None => {}
         }
+    }
+}
+
+/// The judgement of `troupe status`. All nodes have the same warnings about calls.
+async fn warnings(figures: &mut Figures, state: &ApiState, others: &[Warning]) {
+    let (of_calls, failing) = (
+        status::call_warnings(state).await,
+        state.history.failing_servers().await,
+    );
+    let by_server = figures.family(
+        MetricKind::Gauge,
+        "troupe_server_failing",
+        "Whether an enabled server or one of its tools has the warning calls_failing",
+    );
+    let registry = state.registry.view();
+    for server in registry
+        .enabled()
+        .map(|entry| entry.name.as_str())
+        .chain([BUILTIN_SERVER])
+    {
+        by_server.add(label("server", server), failing.contains(server));
+    }
+    let always = [
+        Warning::CALLS_FAILING,
+        Warning::CALLS_SLOW,
+        Warning::CALLERS_REFUSED,
+        Warning::CALLS_DROPPED,
+    ];
+    let mut counts = BTreeMap::from(always.map(|code| (code, 0_u64)));
+    let all = of_calls.iter().map(|found| &found.warning).chain(others);
+    for warning in all.filter(|warning| warning.severity > Severity::Info) {
+        *counts.entry(warning.code.as_str()).or_default() += 1;
+    }
+    let by_code = figures.family(
+        MetricKind::Gauge,
+        "troupe_warnings",
+        "Warnings of this node and its cluster, by code",
+    );
+    for (code, count) in counts {
+        by_code.add(label("code", code), count);
     }
 }
 

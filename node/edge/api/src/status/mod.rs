@@ -5,12 +5,14 @@ pub(crate) mod findings;
 pub(crate) mod setup;
 pub(crate) mod sharing;
 
-use std::{cmp::Reverse, collections::BTreeMap};
+use std::cmp::Reverse;
+use std::collections::{BTreeMap, BTreeSet};
 
 use axum::{Json, extract::State};
 use troupe_backup::LastBackup;
 use troupe_edge::{Caller, certificates::CertificateStore};
 use troupe_models::speech::language::Spoken;
+use troupe_monitoring::history::{Offer, Offers};
 use troupe_protocol::health::HealthStatus;
 use troupe_protocol::{
     api::{ActorCounts, NodeStatus, Severity, Warning},
@@ -19,7 +21,7 @@ use troupe_protocol::{
     error::Code,
     observe::{ActorReport, ActorStatus},
     record::UnreadableRecord,
-    server::{Operation, ServerName},
+    server::{Operation, ServerName, name::BUILTIN_SERVER},
 };
 use troupe_runtime::warnings::{of_offline_servers, warnings};
 use utoipa_axum::{router::OpenApiRouter, routes};
@@ -69,13 +71,42 @@ pub async fn status_of(state: &ApiState) -> NodeStatus {
     status
 }
 
-/// Failing servers and slow tools of the whole cluster.
+/// Tells the judge of calls which servers and tools exist.
+pub fn offer_to_history(state: &ApiState) {
+    let weak = state.downgrade();
+    let offers = move || weak.upgrade().as_ref().map(offers_of).unwrap_or_default();
+    state.history.follow_offers(Box::new(offers));
+}
+
+fn offers_of(state: &ApiState) -> Offers {
+    let mut tools: BTreeMap<String, BTreeSet<String>> = BTreeMap::new();
+    for tool in state.router.all_tools() {
+        tools
+            .entry(tool.server.to_string())
+            .or_default()
+            .insert(tool.name.clone());
+    }
+    let mut offers = Offers::from([(BUILTIN_SERVER.to_owned(), Offer::default())]);
+    for entry in state.registry.view().enabled() {
+        // Each personal account has its own list.
+        let has_one_list = !state.upstreams.has_personal_accounts(&entry.name);
+        let offer = Offer {
+            has_long_calls: entry.operation.has_long_calls(),
+            since_us: entry.created_at.as_jiff().as_microsecond(),
+            tools: tools
+                .remove(entry.name.as_str())
+                .filter(|_| has_one_list)
+                .unwrap_or_default(),
+        };
+        offers.insert(entry.name.to_string(), offer);
+    }
+    offers
+}
+
+/// The warnings about the calls of the whole cluster.
 pub(super) async fn call_warnings(state: &ApiState) -> Vec<Attention> {
     match state.history.warnings().await {
-        Ok(warnings) => warnings
-            .into_iter()
-            .filter(|found| state.is_in_service(&found.warning.subject))
-            .collect(),
+        Ok(warnings) => warnings,
         Err(error) => vec![Attention::from(Warning {
             code: "history_unavailable".to_owned(),
             severity: Severity::Warning,

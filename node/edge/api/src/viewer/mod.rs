@@ -130,6 +130,7 @@ impl Viewer<'_> {
             arguments: None,
             arguments_hash: None,
             approved_by: None,
+            decided_by: None,
             guards: Vec::new(),
             ..record
         }

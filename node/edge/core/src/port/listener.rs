@@ -24,6 +24,7 @@ use tokio::{
 use tokio_rustls::TlsAcceptor;
 use tokio_util::sync::CancellationToken;
 use troupe_config::EdgeConfig;
+use troupe_protocol::call_fault::UNKNOWN_CLIENT;
 use troupe_protocol::error::{Code, Problem};
 
 use super::{
@@ -132,6 +133,10 @@ pub async fn serve(
         };
         if counts.open() >= limits.connections_max {
             counts.refused.fetch_add(1, Ordering::Relaxed);
+            port.state
+                .upstreams
+                .gate()
+                .count_early(UNKNOWN_CLIENT, "", Code::TooManyRequests);
             if let Ok(permit) = refusals.clone().try_acquire_owned() {
                 connections.spawn(async move {
                     refuse(stream).await;

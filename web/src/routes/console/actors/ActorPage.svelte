@@ -1,24 +1,23 @@
 <script lang="ts">
   import ArrowLeft from "@lucide/svelte/icons/arrow-left";
-  import { link } from "svelte-spa-router";
   import { get, path as apiPath, post, withQuery } from "$lib/api";
   import { now } from "$lib/clock.svelte";
-  import { actorHref, actorOf } from "$lib/console/addresses";
+  import { actorHref, actorOf, serverHref } from "$lib/console/addresses";
   import { cluster } from "$lib/console/cluster.svelte";
   import { exitInWords } from "$lib/console/exit";
   import { PURPOSES } from "$lib/console/kinds";
   import { ago, count, duration, micros, moment, plural, rate, timeOrMoment } from "$lib/format";
   import { differences } from "$lib/json/lines";
   import { polled } from "$lib/polled.svelte";
-  import { scrollable } from "$lib/scrollable";
   import { toasts } from "$lib/toasts.svelte";
   import type { ActorCommand, ActorCommandResponse, ActorDetail } from "$lib/types";
   import Confirm from "../../../components/Confirm.svelte";
   import Histogram from "../../../components/Histogram.svelte";
   import JsonView from "../../../components/JsonView.svelte";
-  import Loading from "../../../components/Loading.svelte";
-  import Problem from "../../../components/Problem.svelte";
+  import Loaded from "../../../components/Loaded.svelte";
   import StatusBadge from "../../../components/StatusBadge.svelte";
+  import Table from "../../../components/Table.svelte";
+  import ActorState from "./ActorState.svelte";
   import Branches from "./Branches.svelte";
 
   let { id }: { id: string } = $props();
@@ -32,6 +31,7 @@
   ];
 
   let following = $state(true);
+  let isSuspending = $state(false);
   let confirming = $state.raw<(typeof ENDING)[number] | null>(null);
   // The state with which the current one is compared.
   let looked = $state.raw<unknown>(undefined);
@@ -40,7 +40,6 @@
     () => (following ? REFRESH_MS : null),
     (signal) => get<ActorDetail>(apiPath`/actors/${actor}`, { node }, { signal }),
   );
-  const read = detail.read;
   const report = $derived(detail.data?.report);
   const account = $derived(detail.data?.snapshot.state);
   const difference = $derived(looked === undefined ? null : differences(looked, account));
@@ -72,37 +71,28 @@
     if (!report) return;
     await post<ActorCommandResponse>(withQuery(apiPath`/actors/${String(report.id)}/${command}`, { node }), confirm === undefined ? {} : { confirm });
     toasts.ok(`${report.path}: ${command} sent`);
-    read();
-  }
-
-  async function pauseOrResume() {
-    const next = report?.status === "suspended" ? "resume" : "suspend";
-    try {
-      await command(next);
-    } catch (error) {
-      toasts.failed(`Could not ${next} the actor`, error);
-    }
+    detail.read();
   }
 </script>
 
 <svelte:head><title>{name || "Actor"} · Console · Troupe</title></svelte:head>
-{#if detail.error && !detail.data}
-  <Problem error={detail.error} what="The actor could not be loaded" again={read} />
-{:else if !report || !detail.data}
-  <Loading label="Loading the actor" />
-{:else}
+{#snippet suspension()}
+  <p>{detail.data?.when_suspended} {#if report?.server}<a class="link" href={serverHref(report.server)}>Open {report.server}</a>{/if}</p>
+{/snippet}
+
+<Loaded resource={detail}>{#snippet children({ report, snapshot, waiting_messages, handling_histogram, waiting_histogram, exits, recent })}
   <div class="space-y-4">
     <header class="flex flex-wrap items-center gap-x-3 gap-y-2">
-      <a href="/console/actors" use:link class="btn btn-quiet btn-small btn-icon" aria-label="All actors"><ArrowLeft class="size-4" aria-hidden="true" /></a>
+      <a href="#/console/actors" class="btn btn-quiet btn-small btn-icon" aria-label="All actors"><ArrowLeft class="size-4" aria-hidden="true" /></a>
       <h2 class="font-mono text-base break-all">
         {#each crumbs as crumb, index (crumb.path)}{#if index > 0}<span class="text-faint">/</span>{/if}{#if index < crumbs.length - 1}<a class="text-muted hover:text-accent font-normal" href={actorHref(crumb.path, report.node)}>{crumb.text}</a>{:else}{crumb.text}{/if}{/each}
       </h2>
-      <StatusBadge status={report.status} />
+      <ActorState actor={report} />
       <span class="chip">{report.supervisor ? "supervisor" : report.kind}</span>
       {#if cluster.several}<span class="chip">on {cluster.nameOf(report.node)}</span>{/if}
       <div class="ml-auto flex flex-wrap gap-2">
         <button type="button" class="btn btn-small h-8" onclick={() => (following = !following)}>{following ? "Pause updates" : "Resume updates"}</button>
-        <button type="button" class="btn btn-small h-8" onclick={pauseOrResume}>{report.status === "suspended" ? "Resume" : "Suspend"}</button>
+        <button type="button" class="btn btn-small h-8" onclick={() => (report.status === "suspended" ? command("resume").catch((error) => toasts.failed("Could not resume the actor", error)) : (isSuspending = true))}>{report.status === "suspended" ? "Resume" : "Suspend"}</button>
         {#each ENDING as ending (ending.command)}
           <button type="button" class={["btn btn-small h-8", ending.command !== "restart" && "btn-danger"]} onclick={() => (confirming = ending)}>{ending.text}</button>
         {/each}
@@ -110,15 +100,15 @@
     </header>
 
     <p class="text-muted text-sm">{PURPOSES[report.kind]}</p>
-    {#if detail.error}<p class="text-warn text-xs">Last updated {ago(detail.loadedAt, now())}: {detail.error.message}</p>{/if}
     {#if report.status === "suspended"}
       <section class="panel" aria-label="Waiting messages">
         <div class="panel-head">
           <h2>Waiting messages</h2><span class="text-muted text-xs">oldest first; their content is private</span>
           <button type="button" class="btn btn-small btn-primary ml-auto" disabled={report.mailbox_depth === 0} onclick={step}>Let one in</button>
         </div>
+        <div class="border-line border-b px-4 py-3 text-sm">{@render suspension()}</div>
         <ol class="divide-line divide-y text-xs">
-          {#each detail.data.waiting_messages as { message, waited_ms, correlation_id }, index (index)}
+          {#each waiting_messages as { message, waited_ms, correlation_id }, index (index)}
             <li class="flex gap-3 px-4 py-2"><code class="font-mono">{message}</code> <span class="text-muted">for {duration(waited_ms)}</span>{#if correlation_id}<a class="link ml-auto" href="#/console/traces/{correlation_id}">Trace</a>{/if}</li>
           {:else}
             <li class="text-muted px-4 py-2">No message waits.</li>
@@ -146,15 +136,15 @@
       <section class="panel" aria-label="State">
         <div class="panel-head">
           <h2>State</h2>
-          <StatusBadge status={detail.data.snapshot.answer} />
+          <StatusBadge status={snapshot.answer} />
           {#if difference}
             <span class="text-muted text-xs">{plural(difference.changed.size + difference.removed.length, "change")} highlighted</span>
           {/if}
           <button type="button" class="btn btn-small ml-auto" onclick={() => (looked = account ?? null)}>{looked === undefined ? "Highlight changes" : "Reset highlights"}</button>
         </div>
         <div class="space-y-2 p-4">
-          {#if detail.data.snapshot.answer === "timeout"}<p class="text-warn text-xs">The actor did not respond in time. The last known state is shown.</p>{/if}
-          {#if detail.data.snapshot.answer === "post_mortem"}<p class="text-bad text-xs">The actor has stopped. The last known state is shown.</p>{/if}
+          {#if snapshot.answer === "timeout"}<p class="text-warn text-xs">The actor did not respond in time. The last known state is shown.</p>{/if}
+          {#if snapshot.answer === "post_mortem"}<p class="text-bad text-xs">The actor has stopped. The last known state is shown.</p>{/if}
           <JsonView value={account} changed={difference?.changed} label="state" class="max-h-[28rem]" />
           {#if difference && difference.removed.length > 0}<p class="text-muted text-xs">Removed: <code class="font-mono">{difference.removed.join(", ")}</code></p>{/if}
         </div>
@@ -162,19 +152,19 @@
 
       <div class="space-y-4">
         <section class="panel space-y-5 p-4" aria-label="Times">
-          <Histogram title="Handling time" bars={detail.data.handling_histogram} latency={report.handling} />
-          <Histogram title="Waiting time" bars={detail.data.waiting_histogram} latency={report.waiting} />
+          <Histogram title="Handling time" bars={handling_histogram} latency={report.handling} />
+          <Histogram title="Waiting time" bars={waiting_histogram} latency={report.waiting} />
         </section>
-        {#if detail.data.children.length > 0}
+        {#if below.length > 0}
           <section class="panel" aria-label="Children">
-            <div class="panel-head"><h2>Supervises {plural(detail.data.children.length, "actor")}</h2></div>
+            <div class="panel-head"><h2>Supervises {plural(below.length, "actor")}</h2></div>
             <div class="p-3"><Branches node={report.node} parent={report.path} /></div>
           </section>
         {/if}
         <section class="panel" aria-label="Lifecycle">
           <div class="panel-head"><h2>Lifecycle</h2></div>
           <ol class="space-y-2 p-4 text-sm">
-            {#each detail.data.exits as exit, index (index)}
+            {#each exits as exit, index (index)}
               <li class="flex gap-3">
                 <span class="bg-bad mt-1.5 size-2 shrink-0 rounded-full" aria-hidden="true"></span>
                 <p class="min-w-0 break-words">{exitInWords(exit.reason)} <span class="text-faint text-xs" title={moment(exit.at)}>{ago(exit.at, now())}</span></p>
@@ -188,30 +178,30 @@
 
     <section class="panel" aria-label="Latest messages">
       <div class="panel-head"><h2>Latest messages</h2></div>
-      {#if detail.data.recent.length === 0}
+      {#if recent.length === 0}
         <p class="text-muted p-4 text-sm">No messages yet</p>
       {:else}
-        <div class="scroll-x" {@attach scrollable("Latest messages")}>
-          <table class="table">
-            <thead><tr><th scope="col">Message</th><th scope="col" class="num">Time</th><th scope="col" class="num">Waiting time</th><th scope="col" class="num">Handling time</th><th scope="col">Trace</th></tr></thead>
-            <tbody>
-              {#each detail.data.recent as message, index (index)}
-                <tr>
-                  <td class="font-mono text-xs">{message.message}</td>
-                  <td class="num text-muted">{timeOrMoment(message.at, now())}</td>
-                  <td class="num">{micros(message.waited_us)}</td>
-                  <td class="num">{micros(message.handled_us)}</td>
-                  <td>{#if message.correlation_id}<a class="link font-mono text-xs" href="/console/traces/{message.correlation_id}" use:link>{message.correlation_id.slice(0, 8)}</a>{:else}<span class="text-faint">–</span>{/if}</td>
-                </tr>
-              {/each}
-            </tbody>
-          </table>
-        </div>
+        <Table label="Latest messages">
+          <thead><tr><th scope="col">Message</th><th scope="col" class="num">Time</th><th scope="col" class="num">Waiting time</th><th scope="col" class="num">Handling time</th><th scope="col">Trace</th></tr></thead>
+          <tbody>
+            {#each recent as message, index (index)}
+              <tr>
+                <td class="font-mono text-xs">{message.message}</td>
+                <td class="num text-muted">{timeOrMoment(message.at, now())}</td>
+                <td class="num">{micros(message.waited_us)}</td>
+                <td class="num">{micros(message.handled_us)}</td>
+                <td>{#if message.correlation_id}<a class="link font-mono text-xs" href="#/console/traces/{message.correlation_id}">{message.correlation_id.slice(0, 8)}</a>{:else}<span class="text-faint">–</span>{/if}</td>
+              </tr>
+            {/each}
+          </tbody>
+        </Table>
       {/if}
     </section>
   </div>
 
-  {#if confirming}
+  {#if isSuspending}
+    <Confirm title="Suspend {name}" action="Suspend" danger={false} onconfirm={() => command("suspend")} onclose={() => (isSuspending = false)}>{@render suspension()}</Confirm>
+  {:else if confirming}
     {@const ending = confirming}
     <Confirm title="{ending.text} {name}" action={ending.text} typed={name} onconfirm={() => command(ending.command, report.path)} onclose={() => (confirming = null)}>
       <p><code class="font-mono text-xs">{report.path}</code></p>
@@ -224,4 +214,4 @@
       <p class="text-muted text-xs">This action is recorded in the audit log.</p>
     </Confirm>
   {/if}
-{/if}
+{/snippet}</Loaded>

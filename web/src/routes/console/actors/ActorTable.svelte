@@ -1,5 +1,5 @@
 <script lang="ts">
-  // Totals by kind and node, and the actors that have problems or are busiest.
+  // Totals by kind and node, and the actors that matter most, in the order that the node gives them.
   import { get } from "$lib/api";
   import { actorHref } from "$lib/console/addresses";
   import { cluster } from "$lib/console/cluster.svelte";
@@ -7,12 +7,12 @@
   import { count, micros, plural, rate } from "$lib/format";
   import { polled } from "$lib/polled.svelte";
   import { param, withParams } from "$lib/query";
-  import { scrollable } from "$lib/scrollable";
   import type { ActorSummary } from "$lib/types";
   import Loaded from "../../../components/Loaded.svelte";
   import QuerySearch from "../../../components/QuerySearch.svelte";
-  import StatusBadge from "../../../components/StatusBadge.svelte";
+  import Table from "../../../components/Table.svelte";
   import Unanswered from "../Unanswered.svelte";
+  import ActorState from "./ActorState.svelte";
 
   const KINDS_SHOWN = 6;
   let isFollowing = $state(true);
@@ -26,7 +26,7 @@
   const nodes = $derived(cluster.nodes.filter(({ id }) => cluster.several && totals.some(({ node }) => node === id)));
   const sum = (key: "actors" | "per_second" | "waiting" | "restarts", kind: string, node?: string) =>
     totals.reduce((sum, total) => sum + (total.kind === kind && (!node || total.node === node) ? total[key] : 0), 0);
-  const kinds = $derived([...new Set(totals.map(({ kind }) => kind))].sort((a, b) => sum("actors", b) - sum("actors", a) || a.localeCompare(b)));
+  const kinds = $derived([...new Set(totals.map(({ kind }) => kind))]);
 </script>
 
 <div class="flex flex-wrap items-center gap-2">
@@ -42,29 +42,27 @@
         <h2>{plural(totals.reduce((sum, { actors }) => sum + actors, 0), "running actor")}</h2>
         {#if kinds.length > KINDS_SHOWN}<button type="button" class="btn btn-small ml-auto" onclick={() => (showsAllKinds = !showsAllKinds)}>{showsAllKinds ? "Show fewer kinds" : `Show all ${kinds.length} kinds`}</button>{/if}
       </div>
-      <div class="scroll-x" {@attach scrollable("Kinds")}>
-        <table class="table" aria-label="Kinds">
-          <thead>
+      <Table label="Kinds">
+        <thead>
+          <tr>
+            <th scope="col">Kind</th><th scope="col" class="num">Total</th>{#each nodes as { id, name } (id)}<th scope="col" class="num max-md:hidden">{name}</th>{/each}
+            <th scope="col" class="num" title="Messages and calls per second">Per s</th><th scope="col" class="num">Waiting</th><th scope="col" class="num max-md:hidden">Restarts</th>
+          </tr>
+        </thead>
+        <tbody>
+          {#each showsAllKinds ? kinds : kinds.slice(0, KINDS_SHOWN) as kind (kind)}
             <tr>
-              <th scope="col">Kind</th><th scope="col" class="num">Total</th>{#each nodes as { id, name } (id)}<th scope="col" class="num max-md:hidden">{name}</th>{/each}
-              <th scope="col" class="num" title="Messages and calls per second">Per s</th><th scope="col" class="num">Waiting</th><th scope="col" class="num max-md:hidden">Restarts</th>
+              <td class="wrap-anywhere"><a class="hover:text-accent block font-medium md:mr-2 md:inline-block" href="#{withParams({ kind })}">{kind}</a> <span class="text-muted text-xs">{PURPOSES[kind]}</span></td>
+              <td class="num">{count(sum("actors", kind))}</td>
+              {#each nodes as { id } (id)}<td class="num text-muted max-md:hidden">{count(sum("actors", kind, id))}</td>{/each}
+              <td class="num">{rate(sum("per_second", kind))}</td><td class="num">{count(sum("waiting", kind))}</td><td class="num max-md:hidden">{count(sum("restarts", kind))}</td>
             </tr>
-          </thead>
-          <tbody>
-            {#each showsAllKinds ? kinds : kinds.slice(0, KINDS_SHOWN) as kind (kind)}
-              <tr>
-                <td class="wrap-anywhere"><a class="hover:text-accent block font-medium md:mr-2 md:inline-block" href="#{withParams({ kind })}">{kind}</a> <span class="text-muted text-xs">{PURPOSES[kind]}</span></td>
-                <td class="num">{count(sum("actors", kind))}</td>
-                {#each nodes as { id } (id)}<td class="num text-muted max-md:hidden">{count(sum("actors", kind, id))}</td>{/each}
-                <td class="num">{rate(sum("per_second", kind))}</td><td class="num">{count(sum("waiting", kind))}</td><td class="num max-md:hidden">{count(sum("restarts", kind))}</td>
-              </tr>
-            {/each}
-          </tbody>
-        </table>
-      </div>
+          {/each}
+        </tbody>
+      </Table>
     </section>
     <section class="panel" aria-label="Actors">
-      <div class="panel-head"><h2>Problems first, then the busiest</h2><span class="text-muted text-xs">{count(actors.length)} of {count(matching)}, including stopped ones</span></div>
+      <div class="panel-head"><h2>Problems first, then the work</h2><span class="text-muted text-xs">{count(actors.length)} of {count(matching)}, including stopped ones</span></div>
       <table class="table" aria-label="Actors">
         <thead>
           <tr>
@@ -79,7 +77,7 @@
               <td class="wrap-anywhere">
                 <div class="flex flex-wrap items-center gap-x-3">
                   <a class="hover:text-accent font-mono text-xs" href={actorHref(actor.id, actor.node)}>{cluster.several ? actor.path.replace("node", cluster.nameOf(actor.node)) : actor.path}</a>
-                  {#if actor.status !== "idle"}<StatusBadge status={actor.status} bare />{/if}
+                  {#if actor.status !== "idle" || actor.server_trouble}<ActorState {actor} bare />{/if}
                 </div>
                 {#if actor.last_error}<p class="text-bad line-clamp-2 text-xs">{actor.last_error.error}</p>{/if}
               </td>

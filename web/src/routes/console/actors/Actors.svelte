@@ -1,18 +1,19 @@
 <script lang="ts">
+  import { tracesAddress } from "$lib/access/calls";
   import { cluster } from "$lib/console/cluster.svelte";
   import { param } from "$lib/query";
   import Choice from "../../../components/Choice.svelte";
+  import Moved from "../../Moved.svelte";
   import Filter from "../Filter.svelte";
   import ActorTable from "./ActorTable.svelte";
   import Branches from "./Branches.svelte";
   import DeadLetterList from "./DeadLetterList.svelte";
-  import TraceList from "./TraceList.svelte";
 
   const view = $derived(param("view"));
 </script>
 
 <div class="flex flex-wrap justify-between gap-2">
-  <Choice name="view" label="View" texts={{ "": "Totals", tree: "Supervision tree", traces: "Traces", "dead-letters": "Dead letters" }} />
+  <Choice name="view" label="View" texts={{ "": "Totals", tree: "Supervision tree", "dead-letters": "Dead letters" }} />
   <Filter conditions={["node"]} period={null} />
 </div>
 {#if view === "tree"}
@@ -23,7 +24,7 @@
     {/each}
   </div>
 {:else if view === "traces"}
-  <TraceList />
+  <Moved to={tracesAddress} />
 {:else if view === "dead-letters"}
   <DeadLetterList />
 {:else}

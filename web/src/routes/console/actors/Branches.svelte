@@ -9,36 +9,37 @@
   import { polled } from "$lib/polled.svelte";
   import type { ActorSummary } from "$lib/types";
   import Loaded from "../../../components/Loaded.svelte";
-  import StatusBadge from "../../../components/StatusBadge.svelte";
+  import ActorState from "./ActorState.svelte";
   import Branches from "./Branches.svelte";
 
   let props: { node: string | undefined; parent: string } = $props();
 
   const { node, parent } = $derived(props);
   const summary = polled(3_000, (signal) => get<ActorSummary>("/actors/summary", { node, parent }, { signal }));
-  const isOpen = $state<Record<string, boolean>>({});
+  const chosen = $state<Record<string, boolean>>({});
 </script>
 
 <Loaded resource={summary}>
   {#snippet children({ actors, matching })}
     <ul class="text-xs">
-      {#each actors.toSorted((a, b) => a.path.localeCompare(b.path)) as actor (actor.id)}
+      {#each actors as actor (actor.id)}
         {@const name = actor.path.slice(parent.length + 1)}
+        {@const isOpen = chosen[name] ?? (actor.supervisor && actor.work === "server")}
         <li>
           <div class="hover:bg-raised flex min-h-7 items-center gap-2 rounded pr-1">
             {#if actor.supervisor}
-              <button type="button" class="btn btn-quiet size-6 shrink-0 px-0" aria-expanded={isOpen[name] ?? false} aria-label="Actors below {name}" onclick={() => (isOpen[name] = !isOpen[name])}>
-                <ChevronRight class={["size-3.5 transition-transform", isOpen[name] && "rotate-90"]} aria-hidden="true" />
+              <button type="button" class="btn btn-quiet size-6 shrink-0 px-0" aria-expanded={isOpen} aria-label="Actors below {name}" onclick={() => (chosen[name] = !isOpen)}>
+                <ChevronRight class={["size-3.5 transition-transform", isOpen && "rotate-90"]} aria-hidden="true" />
               </button>
             {:else}<span class="w-6 shrink-0"></span>{/if}
             <a class="hover:text-accent truncate py-1 font-mono" href={actorHref(actor.id, node)}>{name}</a>
-            <span class="text-muted min-w-0 flex-1 truncate">{actor.status === "stopped" && actor.last_exit ? exitInWords(actor.last_exit) : actor.supervisor ? "" : PURPOSES[actor.kind]}</span>
+            <span class="text-muted min-w-0 flex-1 truncate">{actor.status === "stopped" && actor.last_exit ? exitInWords(actor.last_exit) : actor.supervisor || actor.server ? "" : PURPOSES[actor.kind]}</span>
             {#if actor.restarts > 0}<span class="text-warn shrink-0">{plural(actor.restarts, "restart")}</span>{/if}
             {#if actor.mailbox_depth > 0}<span class="chip">{count(actor.mailbox_depth)} waiting</span>{/if}
             {#if actor.per_second > 0}<span class="text-muted shrink-0 tabular-nums">{rate(actor.per_second)}/s</span>{/if}
-            <StatusBadge status={actor.status} bare />
+            <ActorState {actor} bare />
           </div>
-          {#if isOpen[name]}<div class="border-line ml-3 border-l pl-1"><Branches {node} parent={actor.path} /></div>{/if}
+          {#if isOpen}<div class="border-line ml-3 border-l pl-1"><Branches {node} parent={actor.path} /></div>{/if}
         </li>
       {:else}
         <li class="text-muted py-1 pl-8">No actors</li>

@@ -1,10 +1,12 @@
 <script lang="ts">
-  // One request through all the actors it reached, as a waterfall.
-  import ArrowLeft from "@lucide/svelte/icons/arrow-left";
+  // One request through all the actors it reached, as a waterfall. `isOfCall` shows it on the page of a call.
   import ChevronRight from "@lucide/svelte/icons/chevron-right";
-  import { get, path } from "$lib/api";
+  import { replace } from "svelte-spa-router";
+  import { statusOf } from "$lib/access/calls";
+  import { get, path, ProblemError } from "$lib/api";
   import { cluster } from "$lib/console/cluster.svelte";
-  import { actorHref } from "$lib/console/addresses";
+  import { actorHref, callHref } from "$lib/console/addresses";
+  import { nameText } from "$lib/console/names";
   import { micros, moment, plural } from "$lib/format";
   import { param } from "$lib/query";
   import { Resource } from "$lib/resource.svelte";
@@ -19,7 +21,7 @@
   import Unanswered from "../Unanswered.svelte";
   import CallCause from "./CallCause.svelte";
 
-  let { id }: { id: string } = $props();
+  let { id, isOfCall = false }: { id: string; isOfCall?: boolean } = $props();
 
   const REFRESH_MS = 1000;
   const trace = new Resource<Trace>();
@@ -31,7 +33,6 @@
   const marks = $derived(layout ? ticks(layout.totalUs) : []);
   const running = $derived(layout?.rows.some((row) => row.span.outcome.kind === "running") ?? false);
   const selected = $derived(layout?.rows.find((row) => row.span.span === chosen) ?? null);
-  const kinds = $derived([...new Set(layout?.rows.map((row) => row.span.kind) ?? [])]);
 
   const records = new Resource<CallRecordPage>();
   const calls = $derived(records.data?.items.toReversed() ?? []);
@@ -42,11 +43,12 @@
     const hasFailed = layout?.rows.some((row) => row.failed && (calls.length === 0 || !["forward", "upstream"].includes(row.span.kind)));
     return calls.find((call) => call.outcome !== "answered")?.outcome ?? (hasFailed ? "failed" : calls.length > 0 ? "answered" : "done");
   });
-  const titleOf = ({ server, name, method, principal }: (typeof calls)[number]) => `${server} · ${name ?? method} · ${principal}`;
+  const isRead = $derived(trace.data !== undefined || trace.error !== null);
+  const isMissing = $derived(trace.error instanceof ProblemError && trace.error.status === 404);
 
   $effect(() => {
     running;
-    if (since) void records.load((signal) => get<CallRecordPage>("/call-history/calls", { correlation_id: id, since }, { signal }));
+    if (!isOfCall && isRead) void records.load(findCalls);
   });
   $effect(read);
   $effect(() => {
@@ -56,6 +58,13 @@
     return () => clearTimeout(timer);
   });
 
+  /** A trace that has ended with exactly one call is shown on the page of that call. */
+  async function findCalls(signal: AbortSignal) {
+    const page = await get<CallRecordPage>("/call-history/calls", { correlation_id: id, since }, { signal });
+    const [only, second] = page.items;
+    if (only && !second && !running && !page.unanswered && location.hash.includes(id)) void replace(callHref(only.id).slice(1));
+    return page;
+  }
   function read() {
     void trace.load((signal) => get<Trace>(path`/traces/${id}`, undefined, { signal }));
   }
@@ -70,28 +79,27 @@
   const left = (us: number, total: number) => `${(us / total) * 100}%`;
 </script>
 
-<svelte:head><title>Trace {id.slice(0, 8)} · Console · Troupe</title></svelte:head>
 {#snippet recorded()}
   {#if calls.length > 0}
     <ul class="panel divide-line divide-y text-sm" aria-label="Calls">
       {#each calls as call (call.id)}
-        <li class="px-4 py-2"><p class="flex flex-wrap items-center gap-x-3 wrap-anywhere">{titleOf(call)} <StatusBadge status={call.outcome} bare /> {micros(call.duration_us)}</p><CallCause {call} /></li>
+        <li class="px-4 py-2"><p class="flex flex-wrap items-center gap-x-3 wrap-anywhere"><a class="link" href={callHref(call.id)}>{nameText(call.server, "server")} · {call.name ?? call.method} · {call.principal}</a> <StatusBadge status={statusOf(call)} bare /> {micros(call.duration_us)}</p><CallCause {call} /></li>
       {/each}
     </ul>
   {/if}
 {/snippet}
 {#if trace.error && !trace.data}
   {@render recorded()}
-  <Problem error={trace.error} what="The trace could not be loaded" again={read} />
-{:else if !trace.data || !layout || !(records.data || records.error)}
+  {#if isMissing}<p class="panel text-muted p-4 text-sm">No node has this trace. Nodes keep the traces of recent, failed and slow requests until they restart.</p>
+  {:else}<Problem error={trace.error} what="The trace could not be loaded" again={read} />{/if}
+{:else if !trace.data || !layout || !(isOfCall || records.data || records.error)}
   <Loading label="Loading the trace" />
 {:else}
   <div class="space-y-4">
     <header class="flex flex-wrap items-center gap-x-3 gap-y-1">
-      <a href="#/console/calls" class="btn btn-quiet btn-small btn-icon" aria-label="All calls"><ArrowLeft class="size-4" aria-hidden="true" /></a>
-      <h2 class="text-base wrap-anywhere">{calls.length === 1 ? calls.map(titleOf) : (layout.rows[0]?.span.message ?? "Trace")}</h2>
-      <StatusBadge status={outcome} />
-      <span class="text-muted text-sm tabular-nums">{micros(trace.data.duration_us)} · {plural(layout.rows.length, "step")} · {plural(kinds.length, "kind")} of actor</span>
+      <h2 class="text-base wrap-anywhere">{isOfCall ? "Trace" : (layout.rows[0]?.span.message ?? "Trace")}</h2>
+      {#if !isOfCall}<StatusBadge status={outcome} />{/if}
+      <span class="text-muted text-sm tabular-nums">{micros(trace.data.duration_us)} · {plural(layout.rows.length, "step")}</span>
       <span class="text-muted ml-auto flex flex-wrap items-center gap-1 text-xs">{moment(trace.data.started_at)} · <code class="font-mono">{id}</code><Copy text={id} label="Copy correlation ID" /></span>
     </header>
     {@render recorded()}

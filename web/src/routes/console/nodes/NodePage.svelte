@@ -20,7 +20,6 @@
   const node = $derived(cluster.nodes.find((node) => node.name === name));
   const figures = $derived(node?.figures);
   const isUp = $derived(node !== undefined && node.state !== "down");
-  const warnings = $derived(cluster.warnings.filter((warning) => warning.node === node?.id));
   const history = watchHistory();
   const events = watchEvents(() => ({ subject: name, limit: 5 }));
   const status = polled(10_000, async (signal) => (isUp ? get<NodeStatus>("/status", { node: name }, { signal }) : undefined));
@@ -43,7 +42,7 @@
       <a class="btn btn-small" href={withQuery("#/console/calls", { node: node.id })}>Calls through {name}</a>
       <a class="btn btn-small" href={withQuery("#/console/actors", { node: node.id })}>Actors of {name}</a>
     </header>
-    {#if warnings.length > 0}<Attention {warnings} />{/if}
+    <Attention node={node.id} />
     <dl class="grid grid-cols-2 gap-3 sm:grid-cols-3 xl:grid-cols-6">
       {#each Object.entries(tiles) as [term, value] (term)}
         <div class="panel px-4 py-3"><dt class="eyebrow">{term}</dt><dd class="mt-1 text-xl font-semibold tabular-nums">{value}</dd></div>

@@ -5,11 +5,12 @@
   import { watchEvents, watchHistory } from "$lib/console/history.svelte";
   import { ago, count, duration, micros } from "$lib/format";
   import { polled } from "$lib/polled.svelte";
-  import { scrollable } from "$lib/scrollable";
+  import { addsFromAddress } from "$lib/query";
   import { session } from "$lib/session.svelte";
   import type { ClusterStatus } from "$lib/types";
   import Loaded from "../../../components/Loaded.svelte";
   import StatusBadge from "../../../components/StatusBadge.svelte";
+  import Table from "../../../components/Table.svelte";
   import EventList from "../EventList.svelte";
   import Backups from "./Backups.svelte";
   import InviteNode from "./InviteNode.svelte";
@@ -33,42 +34,40 @@
     <div class="panel-head">
       <h2>Members</h2>
       {#if !status.data?.has_quorum}<span class="text-bad text-xs font-medium">majority unreachable</span>{/if}
-      {#if session.may("admin")}<button type="button" class="btn btn-primary ml-auto" onclick={() => (isInviting = true)}><Plus class="size-4" aria-hidden="true" />Add a node</button>{/if}
+      {#if session.may("admin")}<button type="button" class="btn btn-primary ml-auto" onclick={() => (isInviting = true)} {@attach addsFromAddress}><Plus class="size-4" aria-hidden="true" />Add a node</button>{/if}
     </div>
-    <div class="scroll-x" {@attach scrollable("Nodes")}>
-      <table class="table">
-        <thead>
+    <Table label="Nodes">
+      <thead>
+        <tr>
+          <th scope="col">Node</th><th scope="col">Status</th><th scope="col">Role</th>{#if hasLabels}<th scope="col">Zone</th><th scope="col">Labels</th>{/if}<th scope="col" class="num" title="Number of server processes, health checks, conversations and sessions that the cluster runs on the node">Placed actors</th><th scope="col">Connection</th><th scope="col" class="num">Round trip</th>
+          <th scope="col" class="num">Clock skew</th><th scope="col">Address</th><th scope="col">Version</th><th scope="col" class="num">Joined</th><th scope="col"><span class="sr-only">Actions</span></th>
+        </tr>
+      </thead>
+      <tbody>
+        {#each members as member (member.id)}
           <tr>
-            <th scope="col">Node</th><th scope="col">Status</th><th scope="col">Role</th>{#if hasLabels}<th scope="col">Zone</th><th scope="col">Labels</th>{/if}<th scope="col" class="num" title="Number of server processes, health checks, conversations and sessions that the cluster runs on the node">Placed actors</th><th scope="col">Connection</th><th scope="col" class="num">Round trip</th>
-            <th scope="col" class="num">Clock skew</th><th scope="col">Address</th><th scope="col">Version</th><th scope="col" class="num">Joined</th><th scope="col"><span class="sr-only">Actions</span></th>
+            <td>
+              <a class="link font-medium" href="#/console/nodes/{member.name}">{member.name}</a>
+              {#if member.is_self}<span class="text-muted block text-xs whitespace-nowrap">this node</span>{/if}
+            </td>
+            <td><StatusBadge status={member.state} bare /></td>
+            <td><span class="chip">{member.is_leader ? "leader" : member.role}</span></td>
+            {#if hasLabels}
+              <td class="whitespace-nowrap">{member.zone ?? "–"}</td>
+              <td>{member.labels?.join(", ") || "–"}</td>
+            {/if}
+            <td class="num">{count(member.placed)}</td>
+            <td>{#if member.link}<StatusBadge status={member.link.state} bare detail={member.link.last_error} />{:else}<span class="text-faint">–</span>{/if}</td>
+            <td class="num whitespace-nowrap">{micros(member.link?.round_trip_us)}</td>
+            <td class="num whitespace-nowrap">{member.link?.clock_skew_ms == null ? "–" : duration(member.link.clock_skew_ms)}</td>
+            <td class="font-mono text-xs whitespace-nowrap">{member.edge_address || "–"}<span class="text-faint block">{member.cluster_address || "–"}</span></td>
+            <td class="text-muted whitespace-nowrap">{member.version}</td>
+            <td class="num text-muted whitespace-nowrap">{ago(member.joined_at, now())}</td>
+            <td>{#if members.length > 1}<NodeActions {member} ondone={status.read} />{/if}</td>
           </tr>
-        </thead>
-        <tbody>
-          {#each members as member (member.id)}
-            <tr>
-              <td>
-                <a class="link font-medium" href="#/console/nodes/{member.name}">{member.name}</a>
-                {#if member.is_self}<span class="text-muted block text-xs whitespace-nowrap">this node</span>{/if}
-              </td>
-              <td><StatusBadge status={member.state} bare /></td>
-              <td><span class="chip">{member.is_leader ? "leader" : member.role}</span></td>
-              {#if hasLabels}
-                <td class="whitespace-nowrap">{member.zone ?? "–"}</td>
-                <td>{member.labels?.join(", ") || "–"}</td>
-              {/if}
-              <td class="num">{count(member.placed)}</td>
-              <td>{#if member.link}<StatusBadge status={member.link.state} bare detail={member.link.last_error} />{:else}<span class="text-faint">–</span>{/if}</td>
-              <td class="num whitespace-nowrap">{micros(member.link?.round_trip_us)}</td>
-              <td class="num whitespace-nowrap">{member.link?.clock_skew_ms == null ? "–" : duration(member.link.clock_skew_ms)}</td>
-              <td class="font-mono text-xs whitespace-nowrap">{member.edge_address || "–"}<span class="text-faint block">{member.cluster_address || "–"}</span></td>
-              <td class="text-muted whitespace-nowrap">{member.version}</td>
-              <td class="num text-muted whitespace-nowrap">{ago(member.joined_at, now())}</td>
-              <td>{#if members.length > 1}<NodeActions {member} ondone={status.read} />{/if}</td>
-            </tr>
-          {/each}
-        </tbody>
-      </table>
-    </div>
+        {/each}
+      </tbody>
+    </Table>
   </section>
 </Loaded>
 <Backups />

@@ -1,25 +1,72 @@
 //! Calls that fail because their server is not connected. They do not reach the [gate](troupe_policy), but are
 //! counted.
 
+use std::pin::{Pin, pin};
+
 use tokio::time::Instant;
 use troupe_outbound::UpstreamError;
 use troupe_policy::CallContext;
-use troupe_runtime::trace;
+use troupe_protocol::error::Code;
+use troupe_runtime::{Deadline, trace};
 
-use super::handle::UpstreamsHandle;
+use super::connection_key::OnBehalfOf;
+use super::handle::{UpstreamHandle, UpstreamsHandle};
 use super::pooled_server::outcome_of;
 
 impl UpstreamsHandle {
-    /// Counts, records and traces a call whose server could not be connected. `began` is the start of the attempt.
-    pub fn not_connected(&self, call: &CallContext<'_>, began: Instant, error: &UpstreamError) {
+    /// As [`Self::get_for`], [for a call](Self::connecting) that arrived at `began`.
+    ///
+    /// # Errors
+    /// As [`Self::get_for`].
+    pub async fn get_for_call(
+        &self,
+        call: &CallContext<'_>,
+        on_behalf_of: &OnBehalfOf<'_>,
+        began: Instant,
+        deadline: Deadline,
+    ) -> Result<UpstreamHandle, UpstreamError> {
+        let mut call = *call;
+        call.began = Some(began);
+        let connection = pin!(self.get_for(call.server, on_behalf_of, deadline));
+        self.connecting(&call, connection).await
+    }
+
+    /// Waits for the connection of a call. The call is counted if it gets none, or if its caller gives up.
+    ///
+    /// # Errors
+    /// Those of `connection`.
+    pub async fn connecting(
+        &self,
+        call: &CallContext<'_>,
+        connection: Pin<&mut impl Future<Output = Result<UpstreamHandle, UpstreamError>>>,
+    ) -> Result<UpstreamHandle, UpstreamError> {
+        let waiting = self.gate().waiting(call);
+        let connected = connection.await;
+        waiting.end();
+        connected.inspect_err(|error| self.not_connected(call, error))
+    }
+
+    /// Counts a refused request of any method, and records it if it is a call. Its server and `name` may be made up.
+    pub fn count_refusal(&self, request: &CallContext<'_>, name: Option<&str>, code: Code) {
+        let (gate, server) = (self.gate(), request.server);
+        let is_known = server.is_builtin() || self.connection_pool.servers.registered_at(server).is_some();
+        let server = if is_known { server.as_str() } else { "" };
+        gate.count_early(&request.principal.name, server, code);
+        gate.record_early(request, name, code);
+    }
+
+    /// Counts, records and traces a call whose server could not be connected.
+    fn not_connected(&self, call: &CallContext<'_>, error: &UpstreamError) {
         // The caller named an unusable server or has to log in first. This is no failed call.
         let is_refusal = matches!(
             error,
             UpstreamError::NotFound(_) | UpstreamError::Disabled(_) | UpstreamError::NeedsAccount { .. }
         );
         let connection_pool = &self.connection_pool;
-        let record = || connection_pool.gate.record_unsent(call, began, error.code());
-        let Some(method) = (!is_refusal).then(record).flatten() else {
+        if is_refusal {
+            return connection_pool.gate.end_early(call, error.code());
+        }
+        let Some(method) = connection_pool.gate.record_unsent(call, error.code()) else {
             return;
         };
         if let Some(step) = trace::current() {

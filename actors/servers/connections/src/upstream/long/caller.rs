@@ -5,10 +5,10 @@ use std::time::Duration;
 use serde_json::value::RawValue;
 use tokio::time::{Instant, sleep, sleep_until, timeout_at};
 use troupe_outbound::UpstreamError;
-use troupe_policy::CallContext;
 use troupe_policy::guards::with_notice;
 use troupe_policy::kept::{KeptCall, KeptHandle, Outcome, Stage};
-use troupe_protocol::error::Code;
+use troupe_policy::{CallContext, early};
+use troupe_protocol::error::{Code, Coded};
 use troupe_protocol::jsonrpc::RawReply;
 use troupe_protocol::jsonrpc::edit::{self, ObjectEdits};
 use troupe_protocol::long_call::{LongCallId, LongCallState};
@@ -113,9 +113,13 @@ impl Caller<'_> {
             .decide_again(&self.request, self.options.deadline)
             .await
         {
-            self.pool
-                .gate
-                .record_refusal(&self.request, denial.rule, Code::AccessDenied, Vec::new());
+            self.pool.gate.record_refusal(
+                &self.request,
+                denial.rule,
+                Code::AccessDenied,
+                Vec::new(),
+                denial.decider,
+            );
             return Err(denied(&self.request, denial.reason));
         }
         let (mut chosen_id, mut losses) = (self.options.long_call, 0);
@@ -125,7 +129,10 @@ impl Caller<'_> {
             let waiter = self
                 .kept
                 .begin(&self.request, registered_at, chosen_id.take())
-                .await?;
+                .await
+                .inspect_err(|error| self.pool.gate.end_early(&self.request, error.code()))?;
+            // The runner counts the call by its real end.
+            early::set_counted(true);
             let id = waiter.id();
             let is_earlier = !knows_id && !waiter.is_original() && self.kept.get(id, None).await?.has_ended();
             let runner_end = tokio::select! {
@@ -236,7 +243,11 @@ impl Caller<'_> {
 
     async fn deliver(&self, id: LongCallId) -> Result<RawReply, UpstreamError> {
         let deadline = Deadline::within(READ_WITHIN);
-        let outcome = self.kept.outcome(id, deadline).await?;
+        let outcome = self.kept.outcome(id, deadline).await;
+        // The call has its record, but its caller gets no result.
+        let (client, server) = (&self.request.principal.name, self.request.server.as_str());
+        let outcome =
+            outcome.inspect_err(|error| self.pool.gate.count_early(client, server, error.code()))?;
         if outcome.reply.is_ok() {
             let decided = self.upstream.decide_again(&self.request, deadline).await;
             decided.map_err(|denial| UpstreamError::Withheld {

@@ -7,7 +7,6 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 use serde_json::value::{RawValue, to_raw_value};
-use tokio::time::Instant;
 use troupe_outbound::UpstreamError;
 use troupe_policy::{CallContext, CallSource};
 use troupe_protocol::access::{Principal, Via};
@@ -86,7 +85,7 @@ impl Order {
             method::TOOLS_CALL,
             named.as_deref(),
         );
-        connection_pool.gate.record_unsent(&request, Instant::now(), code);
+        connection_pool.gate.record_unsent(&request, code);
     }
 
     /// The server over the caller's connection.

@@ -5,6 +5,7 @@ pub(crate) mod access_explanation;
 pub mod accounts;
 pub(crate) mod approvals;
 pub(crate) mod audit;
+pub(crate) mod client_summary;
 pub(super) mod consent;
 pub(super) mod guards;
 pub(crate) mod key_rotation;
@@ -48,6 +49,7 @@ pub fn routes() -> OpenApiRouter<ApiState> {
         .routes(routes!(remove_group))
         .routes(routes!(list_rules, add_rule))
         .routes(routes!(remove_rule))
+        .merge(client_summary::routes())
 }
 
 fn page<T>(mut items: Vec<T>, name: impl Fn(&T) -> &str, query: &PageQuery) -> Json<Page<T>> {

@@ -7,10 +7,11 @@ use serde::Deserialize;
 use troupe_edge::{ApiQuery, Caller};
 use troupe_protocol::{
     console::{ActorKindTotals, ActorSummary},
-    observe::{ActorReport, ActorStatus},
+    observe::ActorStatus,
 };
 use utoipa::IntoParams;
 
+use super::actor_work::{describe, sort, work_of};
 use crate::everywhere::{Scope, as_it_is, located};
 use crate::state::ApiState;
 
@@ -43,12 +44,16 @@ pub(super) async fn summarise_actors(
 ) -> Json<ActorSummary> {
     let others = scope.ask_others::<ActorSummary>(&state, &caller, as_it_is).await;
     let mut actors = located(state.system.directory().reports(), state.node_id);
+    describe(&state, &mut actors).await;
     let search = query.search.map(|search| search.to_lowercase());
     actors.retain(|actor| {
         let has_words = |search: &String| {
             let text = format!(
                 "{} {} {} {}",
-                state.node_name, actor.path, actor.kind, actor.status
+                state.node_name,
+                actor.path,
+                actor.kind,
+                actor.shown_status()
             )
             .to_lowercase();
             search.split_whitespace().all(|word| text.contains(word))
@@ -79,28 +84,21 @@ pub(super) async fn summarise_actors(
         actors,
         unanswered: others.unanswered,
     };
-    for (_, other) in others.answers {
+    for (_, mut other) in others.answers {
+        describe(&state, &mut other.actors).await;
         summary.kinds.extend(other.kinds);
         summary.actors.extend(other.actors);
         summary.matching += other.matching;
     }
     summary
-        .actors
-        .sort_by_cached_key(|actor| (Reverse(importance(actor)), actor.node, actor.id));
+        .kinds
+        .sort_by_key(|totals| Reverse((work_of(&totals.kind), totals.actors)));
+    sort(&mut summary.actors);
     summary.actors.truncate(ACTORS_MAX);
+    if query.parent.is_some() {
+        summary
+            .actors
+            .sort_by(|a, b| a.place_in_tree().cmp(&b.place_in_tree()));
+    }
     Json(summary)
-}
-
-fn importance(actor: &ActorReport) -> (bool, bool, u64, u64) {
-    let has_problem = match actor.status {
-        ActorStatus::Suspended | ActorStatus::Restarting | ActorStatus::Draining => true,
-        ActorStatus::Stopped => actor.last_exit.as_ref().is_some_and(|exit| !exit.is_clean()),
-        _ => actor.oldest_waiting_ms > Some(1_000) || actor.restarts > 0,
-    };
-    (
-        has_problem,
-        actor.status != ActorStatus::Stopped,
-        actor.per_second.round() as u64,
-        actor.handled + actor.calls,
-    )
 }

@@ -5,6 +5,7 @@ use http::StatusCode;
 use troupe_edge::{ApiError, ApiJson, ApiPath, ApiQuery, ApiResult, Caller};
 use troupe_policy::call_records::CallRecordError;
 use troupe_protocol::{
+    access::RuleCaller,
     call_record::{CallRecordPage, CallRecordQuery},
     console::{CallHistory, CallHistoryQuery, ClusterEventPage, ClusterEventQuery, ExpectedDuration},
     error::Code,
@@ -13,16 +14,16 @@ use troupe_protocol::{
 };
 use utoipa_axum::{router::OpenApiRouter, routes};
 
+use crate::rest::access::client_summary::counted_as;
+use crate::rest::call_records::CALLS_AGE_MS_MAX;
 use crate::state::ApiState;
-
-/// Older records are for administrators, whose reads are audited.
-const CALLS_AGE_MS_MAX: i64 = 7 * 86_400_000;
 
 pub fn routes() -> OpenApiRouter<ApiState> {
     OpenApiRouter::new()
         .routes(routes!(show_call_history))
         .routes(routes!(list_recent_calls))
         .routes(routes!(expect_duration))
+        .routes(routes!(dismiss_warning))
         .routes(routes!(list_events))
 }
 
@@ -34,9 +35,28 @@ pub fn routes() -> OpenApiRouter<ApiState> {
 async fn show_call_history(
     State(state): State<ApiState>,
     caller: Caller,
-    ApiQuery(query): ApiQuery<CallHistoryQuery>,
+    ApiQuery(mut query): ApiQuery<CallHistoryQuery>,
 ) -> ApiResult<Json<CallHistory>> {
+    check_client_filter(&state, &caller, query.client.as_deref())?;
+    let client = query.client.as_deref().unwrap_or_default();
+    match client.parse::<RuleCaller>() {
+        Ok(RuleCaller::Key(name)) => query.client = Some(name),
+        Ok(user @ RuleCaller::User(_)) => query.clients = counted_as(&state, &user),
+        _ => {}
+    }
+    if !query.clients.is_empty() {
+        query.client = None;
+    }
     Ok(Json(state.history.report(query, caller.principal.role).await?))
+}
+
+/// Operators do not learn which keys and accounts a user has.
+fn check_client_filter(state: &ApiState, caller: &Caller, client: Option<&str>) -> ApiResult<()> {
+    if client.is_some_and(|client| client.starts_with("user:")) && !state.reads_records(&caller.principal) {
+        let detail = "only administrators and auditors filter by user; give the name of a key or account";
+        return Err(ApiError::new(Code::Forbidden, detail));
+    }
+    Ok(())
 }
 
 /// Returns the call records of the last seven days without users, arguments, rules and addresses of resources. `tool`
@@ -50,6 +70,7 @@ async fn list_recent_calls(
     caller: Caller,
     ApiQuery(mut query): ApiQuery<CallRecordQuery>,
 ) -> ApiResult<Json<CallRecordPage>> {
+    check_client_filter(&state, &caller, query.caller.as_deref())?;
     let oldest = Timestamp::from_unix_ms(jiff::Timestamp::now().as_millisecond() - CALLS_AGE_MS_MAX);
     query.since = query.since.max(Some(oldest));
     if query.tool.is_some() {
@@ -94,6 +115,28 @@ async fn expect_duration(
     Ok(StatusCode::NO_CONTENT)
 }
 
+/// Ends a warning about calls. It returns if further calls fail, are slow or are refused.
+#[utoipa::path(
+    delete, path = "/api/v1/warnings/{id}", tag = "observation", params(("id" = String, Path)),
+    responses((status = 204, description = "dismissed"))
+)]
+async fn dismiss_warning(
+    State(state): State<ApiState>,
+    caller: Caller,
+    ApiPath(id): ApiPath<String>,
+) -> ApiResult<StatusCode> {
+    let found = state.history.warning(&id).await?;
+    let subject = match &found.tool {
+        Some(tool) => format!("{}/{tool} ({})", found.warning.subject, found.warning.code),
+        None => format!("{} ({})", found.warning.subject, found.warning.code),
+    };
+    let audited = state.auditing(&caller, "warning.dismiss", &subject);
+    let dismissed = state.history.dismiss(&id).await;
+    audited.ended(&dismissed);
+    dismissed?;
+    Ok(StatusCode::NO_CONTENT)
+}
+
 /// Lists what happened in the cluster, newest first. The cluster keeps the last 10,000 events.
 #[utoipa::path(
     get, path = "/api/v1/events", tag = "observation", params(ClusterEventQuery),
@@ -101,9 +144,11 @@ async fn expect_duration(
 )]
 async fn list_events(
     State(state): State<ApiState>,
+    caller: Caller,
     ApiQuery(query): ApiQuery<ClusterEventQuery>,
 ) -> ApiResult<Json<ClusterEventPage>> {
-    let listed = tokio::task::spawn_blocking(move || state.events.list(&query)).await;
+    let names_all = state.reads_records(&caller.principal);
+    let listed = tokio::task::spawn_blocking(move || state.events.list(&query, names_all)).await;
     Ok(Json(listed.map_err(|error| {
         ApiError::new(Code::Internal, error.to_string())
     })??))

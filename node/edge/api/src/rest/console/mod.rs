@@ -1,6 +1,7 @@
 //! What operators see of the whole cluster.
 
 mod actor_summary;
+mod actor_work;
 mod call_statistics;
 mod doctor;
 mod history;

@@ -15,6 +15,7 @@ use troupe_protocol::{
 use troupe_runtime::Deadline;
 use utoipa_axum::{router::OpenApiRouter, routes};
 
+use super::actor_work::{describe, sort, when_suspended};
 use crate::everywhere::{self, Located, Scope, as_it_is, joined, located, whole_list};
 use crate::state::ApiState;
 
@@ -43,7 +44,10 @@ pub fn routes() -> OpenApiRouter<ApiState> {
 async fn list_actors(State(state): State<ApiState>, caller: Caller, scope: Scope) -> Json<Page<ActorReport>> {
     let here = located(state.system.directory().reports(), state.node_id);
     let others = scope.ask_others(&state, &caller, as_it_is).await;
-    Json(joined(here, others))
+    let mut page = joined(here, others);
+    describe(&state, &mut page.items).await;
+    sort(&mut page.items);
+    Json(page)
 }
 
 /// Returns the supervision trees of all nodes.
@@ -53,7 +57,9 @@ async fn list_actors(State(state): State<ApiState>, caller: Caller, scope: Scope
     responses((status = 200, body = Page<ActorTree>))
 )]
 async fn actor_tree(State(state): State<ApiState>, caller: Caller, scope: Scope) -> Json<Page<ActorTree>> {
-    let here = located(state.system.directory().tree(), state.node_id);
+    let mut reports = located(state.system.directory().reports(), state.node_id);
+    describe(&state, &mut reports).await;
+    let here = ActorTree::from_reports(reports);
     let others = scope.ask_others(&state, &caller, as_it_is).await;
     Json(joined(here, others))
 }
@@ -78,6 +84,8 @@ async fn show_actor(
         .detail(id, Deadline::within(SNAPSHOT_TIMEOUT))
         .await?;
     detail.report.locate(state.node_id);
+    describe(&state, std::slice::from_mut(&mut detail.report)).await;
+    detail.when_suspended = Some(when_suspended(&detail.report.kind).to_owned());
     Ok(Json(detail))
 }
 

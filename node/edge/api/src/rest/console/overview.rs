@@ -79,7 +79,7 @@ pub(super) async fn show_overview(
         overview
             .warnings
             .extend(findings.into_iter().map(Attention::from));
-        add_servers(&state, &mut overview);
+        add_servers(&state, Audience::of(&caller.principal), &mut overview);
     }
     of_nodes.sort_by_key(|found| found.node);
     overview
@@ -139,7 +139,7 @@ fn of_cluster(state: &ApiState, mut cluster: ClusterStatus) -> Vec<Attention> {
         .collect()
 }
 
-fn add_servers(state: &ApiState, overview: &mut Overview) {
+fn add_servers(state: &ApiState, audience: Audience, overview: &mut Overview) {
     let (registry, health, membership) = (
         state.registry.view(),
         state.health.view(),
@@ -147,9 +147,13 @@ fn add_servers(state: &ApiState, overview: &mut Overview) {
     );
     for entry in registry.enabled() {
         let (name, report) = (entry.name.to_string(), health.get(&entry.name));
+        let is_failing = overview
+            .warnings
+            .iter()
+            .any(|found| found.warning.code == Warning::CALLS_FAILING && found.warning.subject == name);
         if let Some(report) = report.filter(|report| report.status == HealthStatus::Offline) {
             let reason = report.last_error.as_deref().unwrap_or("no response");
-            let reason = Audience::Others.message(reason, entry.operation.transport.as_ref());
+            let reason = audience.message(reason, entry.operation.transport.as_ref());
             // Its calls fail for the same reason.
             overview.warnings.retain(|found| found.warning.subject != name);
             overview.warnings.push(Attention::from(Warning {
@@ -160,6 +164,7 @@ fn add_servers(state: &ApiState, overview: &mut Overview) {
             }));
         }
         overview.servers.push(ServerPlace {
+            is_failing,
             name,
             status: report.map(|report| report.status).unwrap_or_default(),
             node: state.upstreams.node_of(&entry.name, &membership),

@@ -66,6 +66,7 @@ async fn summary(state: &ApiState) -> Option<ServerSummary> {
         tools_count: u32::try_from(listed.count()).ok(),
         enabled: true,
         status: BUILTIN_STATUS,
+        is_failing: false,
         latency_ms: None,
         uptime_24h: None,
         last_active: None,

@@ -209,11 +209,10 @@ async fn request_of(
     let request = CallContext::new(&source, principal, &name, method, Some(&params));
     let checked = state.upstreams.gate().check_server(&request);
     checked.map_err(for_caller)?;
-    let upstream = state.upstreams.get_for(&name, &on_behalf_of, deadline).await;
-    let upstream = upstream.map_err(|error| {
-        state.upstreams.not_connected(&request, began, &error);
-        for_caller(error)
-    })?;
+    let connected = state
+        .upstreams
+        .get_for_call(&request, &on_behalf_of, began, deadline);
+    let upstream = connected.await.map_err(for_caller)?;
     let deadline = Deadline::within(timeout.total);
     let mut options = CallOptions::on_behalf_of(caller.principal.clone(), deadline).with_timeout(timeout);
     options.source = CallSource::Rest;

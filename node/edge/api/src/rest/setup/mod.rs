@@ -65,7 +65,9 @@ async fn apply_setup(
     }
     let applied = Box::pin(apply(&state, &request, &caller.principal)).await;
     audited.ended(&applied);
-    Ok(Json(applied?))
+    let mut report = applied?;
+    report.text = report.in_words(request.dry_run);
+    Ok(Json(report))
 }
 
 /// Lists the objects that a setup has applied, with their sources.

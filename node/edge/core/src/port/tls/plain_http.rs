@@ -8,7 +8,7 @@ use axum::{
 use http::{Method, StatusCode, header};
 use troupe_protocol::error::Code;
 
-use crate::{ApiError, EdgeState, jsonrpc_problem};
+use crate::{ApiError, EdgeState, auth, jsonrpc_problem};
 
 /// The answer to an authority that verifies a host name.
 pub fn challenge_answer(state: &EdgeState, request: &Request) -> Option<Response> {
@@ -23,7 +23,9 @@ pub fn challenge_answer(state: &EdgeState, request: &Request) -> Option<Response
 pub fn answer(state: &EdgeState, request: &Request) -> Response {
     let own_address = state.address.without_path(request.uri());
     let own_path = own_address.as_ref().unwrap_or(request.uri()).path();
+    let count = |code| auth::count_refusal(state, own_path, request.headers(), None, code);
     if let Err(foreign) = state.neighbourhood.check(request.headers(), request.uri()) {
+        count(Code::ForeignOrigin);
         return jsonrpc_problem::refused(request.method(), own_path, foreign);
     }
     let host = request.headers().get(header::HOST);
@@ -37,6 +39,7 @@ pub fn answer(state: &EdgeState, request: &Request) -> Response {
         // Temporary, because browsers remember a permanent one even after TLS was switched off.
         return (StatusCode::TEMPORARY_REDIRECT, [(header::LOCATION, url)]).into_response();
     }
+    count(Code::HttpsRequired);
     let detail = format!("this port requires HTTPS for other machines; use {url}");
     jsonrpc_problem::refused(
         request.method(),

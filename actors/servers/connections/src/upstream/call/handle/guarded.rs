@@ -113,7 +113,10 @@ impl UpstreamHandle {
         if is_guarded && gate.guards().is_some() {
             let permitted = self.check_before_guards(&request, deadline).await;
             permitted.map_err(|refused| refused.into_error(request.server, request.subject()))?;
-            let checked = self.checked(&request, deadline).await?;
+            let waiting = gate.waiting(&request);
+            let checked = self.checked(&request, deadline).await;
+            waiting.end();
+            let checked = checked?;
             (notes, notice) = (checked.notes, checked.notice);
             params = checked.changed.or(params);
         }
@@ -145,14 +148,15 @@ impl UpstreamHandle {
             reply = match reply {
                 Ok(reply) => {
                     let era = self.era();
-                    let (reply, notes) = guards.check_reply(&request, era, reply, deadline).await;
+                    let (reply, notes, decider) = guards.check_reply(&request, era, reply, deadline).await;
+                    permit.decided_by(decider);
                     permit.note(notes);
                     reply
                 }
                 Err(error) => Err(error),
             };
         }
-        self.finish(permit, &reply, request.params).await;
+        self.finish(permit, &reply, &request).await;
         match notice {
             Some(notice) => reply.map(|reply| notice.add_to(reply)),
             None => reply,
@@ -209,30 +213,32 @@ impl UpstreamHandle {
         let Some(guards) = self.gate().guards() else {
             return Ok(Checked::default());
         };
-        let refused = |code, reason, notes| {
+        let refused = |code, reason, notes, decider| {
             // The record has the address of a read, which a guard may have refused.
             let params = request
                 .params
                 .filter(|_| request.method != method::RESOURCES_READ);
             self.gate()
-                .record_refusal(&CallContext { params, ..*request }, None, code, notes);
+                .record_refusal(&CallContext { params, ..*request }, None, code, notes, decider);
             held(request, code, reason)
         };
         // With repeated members, the server could read another name or other arguments than the guards.
         if let Err(reason) = request.check_unambiguous() {
-            return Err(refused(Code::ArgumentsInvalid, reason, Vec::new()));
+            return Err(refused(Code::ArgumentsInvalid, reason, Vec::new(), None));
         }
         if request.is_tool_call() && guards.holds_tools_of(request.server) {
-            let tools = self.list_as_given(ListKind::Tools, deadline).await?;
+            let tools = self.list_as_given(ListKind::Tools, deadline).await;
+            let tools = tools.inspect_err(|error| self.gate().end_early(request, error.code()))?;
             let tool = request.name().unwrap_or_default();
             if guards.is_held(request.server, &tools, &tool).await {
                 let reason = "the definition of the tool has changed; an administrator must accept the new definition (`troupe guard \
                               changes`, `troupe guard accept`)";
-                return Err(refused(Code::ToolHeld, reason.to_owned(), Vec::new()));
+                let holder = guards.holder_of(request.server);
+                return Err(refused(Code::ToolHeld, reason.to_owned(), Vec::new(), holder));
             }
         }
         let checked = guards.check_request(request, deadline).await;
-        checked.map_err(|refusal| refused(refusal.code, refusal.reason, refusal.notes))
+        checked.map_err(|refusal| refused(refusal.code, refusal.reason, refusal.notes, Some(refusal.decider)))
     }
 
     /// The response to a request for a result that a guard has stored; `None` for all other requests. It requires the
@@ -279,11 +285,12 @@ impl UpstreamHandle {
                 Err(CallRefused::NeedsApproval(needed)) => needed,
                 Err(refused) => return Err(refused.into_error(request.server, request.subject()).into()),
             };
-            let refused = |code, reason| {
+            let refused_by = |decider, code, reason| {
                 let gate = self.gate();
-                gate.record_refusal(request, Some(needed.rule), code, Vec::new());
+                gate.record_refusal(request, Some(needed.rule), code, Vec::new(), decider);
                 held(request, code, reason)
             };
+            let refused = |code, reason| refused_by(None, code, reason);
             let failed = |error: ApprovalError| refused(error.code(), error.to_string());
             let approvals = self.gate().asking();
             let approvals = approvals
@@ -332,6 +339,7 @@ impl UpstreamHandle {
                     .map_err(failed)?,
             };
             if let Some(approval) = decided {
+                let refused = |code, reason| refused_by(approval.rejecter(), code, reason);
                 break (approvals, self.granted(approvals, &approval, &refused).await?);
             }
         };

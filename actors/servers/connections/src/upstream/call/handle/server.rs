@@ -2,6 +2,7 @@
 
 use std::borrow::Cow;
 use std::sync::Arc;
+use std::time::Duration;
 
 use serde_json::value::RawValue;
 use troupe_outbound::UpstreamError;
@@ -20,6 +21,9 @@ use crate::upstream::messages::CallOptions;
 use crate::upstream::placed::PlacedServer;
 use crate::upstream::transport::builtin::Builtin;
 use crate::upstream::transport::http::{self, ParamHeaders};
+
+/// How long a server's error waits for the list of its tools, which is usually cached.
+const LISTED_WITHIN: Duration = Duration::from_secs(1);
 
 /// Handle of one server, valid across restarts of the server. Cheap to clone.
 #[derive(Clone)]
@@ -157,7 +161,7 @@ impl UpstreamHandle {
             reply = self.forward(method, params.as_deref(), options) => reply,
             withdrawn = self.withdrawn(&request, &mut permit, deadline) => Err(withdrawn),
         };
-        self.finish(permit, &reply, request.params).await;
+        self.finish(permit, &reply, &request).await;
         reply
     }
 
@@ -166,12 +170,27 @@ impl UpstreamHandle {
         &self,
         mut permit: CallPermit,
         reply: &Result<RawReply, UpstreamError>,
-        params: Option<&RawValue>,
+        request: &CallContext<'_>,
     ) {
         if let Some(error) = reply.as_ref().ok().filter(|reply| is_server_error(reply)) {
-            permit.note_error(Box::pin(self.error_message(error, params)).await);
+            permit.note_error(Box::pin(self.error_message(error, request.params)).await);
+            if Box::pin(self.lacks_tool(request)).await {
+                permit.refuse(Code::ToolNotFound);
+            }
         }
         permit.finish(reply);
+    }
+
+    /// Whether the request calls a tool that the server does not list. The server's error is then no fault of the server.
+    async fn lacks_tool(&self, request: &CallContext<'_>) -> bool {
+        if !request.is_tool_call() || self.name().is_builtin() {
+            return false;
+        }
+        let tools = self
+            .list_as_given(ListKind::Tools, Deadline::within(LISTED_WITHIN))
+            .await;
+        let name = request.name().unwrap_or_default();
+        tools.is_ok_and(|tools| tools.iter().all(|tool| tool.name != name))
     }
 
     pub(super) async fn forward(
@@ -227,7 +246,13 @@ impl UpstreamHandle {
             permit.may_be_withdrawn().await;
             // Boxed, so that requests do not reserve memory for a rare case.
             let decided = Box::pin(self.decide_again(request, deadline)).await;
-            if let Err(Denial { rule, reason }) = decided {
+            if let Err(Denial {
+                rule,
+                reason,
+                decider,
+            }) = decided
+            {
+                permit.decided_by(decider);
                 permit.withdraw(rule);
                 return UpstreamError::Withdrawn {
                     server: request.server.clone(),

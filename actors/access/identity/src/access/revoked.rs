@@ -1,0 +1,74 @@
+//! The names of secrets that no longer work, so that a client that still sends one is counted under its own name.
+//!
+//! State: local. Each node notes the secrets that leave its view, whatever removed them. So a node that joins later knows none of them.
+
+use std::cmp::Reverse;
+use std::collections::HashSet;
+
+use serde::{Deserialize, Serialize};
+use troupe_protocol::access::{KeyId, KeyInfo, RevokedKey};
+use troupe_store::{Change, StoreError};
+
+use super::view::{AccessView, hash_presented};
+use super::{Access, AccessHandle, now};
+
+const KEPT_MS: i64 = 30 * 86_400_000;
+const SECRETS_MAX: usize = 1_000;
+
+/// The former secret of a revoked or rotated key. Stored under the secret's hash.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub(super) struct FormerSecret {
+    id: KeyId,
+    key: RevokedKey,
+}
+
+impl Access {
+    /// Notes the secrets that an earlier view had, and the current one lacks.
+    pub(super) async fn note_former_secrets(&self, before: &AccessView) -> Result<(), StoreError> {
+        let mut changes = Vec::new();
+        for (hash, KeyInfo { id, name, user, .. }) in before.keys_missing_in(&self.view.load()) {
+            let revoked_at = now();
+            let key = RevokedKey {
+                name,
+                user,
+                revoked_at,
+            };
+            changes.push(Change::Put(hash.to_hex(), FormerSecret { id, key }));
+        }
+        self.kept.former_secrets.batch(changes).await
+    }
+
+    pub(super) async fn prune_former_secrets(&self) -> Result<(), StoreError> {
+        let mut secrets: Vec<_> = self.kept.former_secrets.scan_prefix("").flatten().collect();
+        secrets.sort_by_key(|(_, secret)| Reverse(secret.key.revoked_at));
+        let mut changes = Vec::new();
+        for (newer, (hash, secret)) in secrets.into_iter().enumerate() {
+            if newer >= SECRETS_MAX || now().unix_ms() - secret.key.revoked_at.unix_ms() > KEPT_MS {
+                changes.push(Change::Remove(hash));
+            }
+        }
+        self.kept.former_secrets.batch(changes).await
+    }
+}
+
+impl AccessHandle {
+    /// The keys that were revoked in the last 30 days, the latest first. Reads local state.
+    pub fn revoked_keys(&self) -> Vec<RevokedKey> {
+        let mut secrets: Vec<_> = self.kept.former_secrets.scan_prefix("").flatten().collect();
+        secrets.sort_by_key(|(_, secret)| Reverse(secret.key.revoked_at));
+        // A rotated key has former secrets too, and a restore can bring a key back.
+        let mut seen: HashSet<KeyId> = self.list().iter().map(|key| key.id).collect();
+        secrets.retain(|(_, secret)| seen.insert(secret.id));
+        secrets.into_iter().map(|(_, secret)| secret.key).collect()
+    }
+
+    /// The name of the key with this secret, also if the secret no longer works. Not for the caller's eyes. Reads local state.
+    pub fn key_name(&self, presented: &str) -> Option<String> {
+        let hash = hash_presented(presented)?;
+        if let Some(key) = self.view.load().current_key(&hash) {
+            return Some(key.name);
+        }
+        let former = self.kept.former_secrets.get(&hash.to_hex()).ok()??;
+        Some(former.key.name)
+    }
+}

@@ -1,0 +1,133 @@
+//! Requests that end before the gate has opened a record of them.
+//!
+//! Their errors leave through the gateway or the edge, as do the errors that the gate has counted. So both run each request
+//! [as one](as_one_request), and count its error unless the request [is counted](is_counted) by then.
+
+use std::cell::Cell;
+
+use troupe_protocol::call_fault::fault;
+use troupe_protocol::call_record::CallRecordOutcome;
+use troupe_protocol::error::Code;
+use troupe_protocol::server::ServerName;
+
+use super::CallGate;
+use crate::call::CallContext;
+use crate::call::recorder::{CallEnd, CallOutcome, CallSource};
+use crate::rules::handle::PolicyHandle;
+
+tokio::task_local! {
+    static REQUEST: Request;
+}
+
+#[derive(Default)]
+struct Request {
+    is_counted: Cell<bool>,
+    target: Cell<Option<(ServerName, String)>>,
+}
+
+/// Runs the handling of one request.
+pub fn as_one_request<F: Future>(future: F) -> impl Future<Output = F::Output> + use<F> {
+    REQUEST.scope(Request::default(), future)
+}
+
+/// Whether a failure of the current request is counted already, or will be.
+pub fn is_counted() -> bool {
+    REQUEST
+        .try_with(|request| request.is_counted.get())
+        .unwrap_or_default()
+}
+
+/// See [`is_counted`]. Does nothing outside of a request.
+pub fn set_counted(is_counted: bool) {
+    let _ = REQUEST.try_with(|request| request.is_counted.set(is_counted));
+}
+
+/// Keeps the server and the tool, prompt or resource of a request that is about to be refused, for its record.
+pub fn note_target(server: ServerName, name: &str) {
+    let _ = REQUEST.try_with(|request| request.target.set(Some((server, name.to_owned()))));
+}
+
+/// What was [noted](note_target).
+pub fn take_target() -> Option<(ServerName, String)> {
+    REQUEST.try_with(|request| request.target.take()).ok()?
+}
+
+/// A call that waits for something before it enters. Dropped, it counts as cancelled.
+#[must_use = "the call counts as cancelled unless the wait is ended"]
+pub struct Waiting<'a> {
+    gate: &'a CallGate,
+    call: Option<&'a CallContext<'a>>,
+}
+
+impl Waiting<'_> {
+    /// The caller has not given up.
+    pub fn end(mut self) {
+        self.call = None;
+    }
+}
+
+impl Drop for Waiting<'_> {
+    fn drop(&mut self) {
+        if let Some(call) = self.call {
+            self.gate.end_early(call, Code::CallCancelled);
+        }
+    }
+}
+
+impl CallGate {
+    /// See [`Waiting`].
+    pub fn waiting<'a>(&'a self, call: &'a CallContext<'a>) -> Waiting<'a> {
+        Waiting {
+            gate: self,
+            call: Some(call),
+        }
+    }
+
+    /// Counts and records a call that will not enter. The arguments are left out, because no guard has checked them.
+    pub fn end_early(&self, context: &CallContext<'_>, code: Code) {
+        if let Some(mut record) = self.open_unsent(context, None) {
+            record.forget_params();
+            record.end(CallOutcome::early(code));
+        }
+    }
+
+    /// Counts a request of any method that has reached no server. `server` is empty unless the server is registered.
+    pub fn count_early(&self, client: &str, server: &str, code: Code) {
+        let outcome = CallOutcome::early(code);
+        self.count_ending(&CallEnd {
+            client,
+            server,
+            tool: "",
+            outcome,
+        });
+    }
+
+    /// Counts an ending in the metrics and the history.
+    pub fn count_ending(&self, ending: &CallEnd<'_>) {
+        self.meter.count_cause(ending.outcome);
+        if let Some(recorder) = self.recorder.get() {
+            recorder.count_ending(ending);
+        }
+    }
+
+    /// Records a [counted](Self::count_early) request, if it is a call. Its server and `name` may be made up.
+    pub fn record_early(&self, context: &CallContext<'_>, name: Option<&str>, code: Code) {
+        let policy = self.policy.get().map(PolicyHandle::load_full).unwrap_or_default();
+        let caller = policy.caller(context.principal);
+        // Normal steps of the protocol get no record.
+        let fault = fault(CallRecordOutcome::Refused, Some(code));
+        let call = fault.and_then(|_| self.new_call(context, &caller, name, None));
+        let Some((recorder, mut call)) = self.recorder.get().zip(call) else {
+            return;
+        };
+        call.outcome = CallOutcome::early(code);
+        // What hides a server also denies each of its calls. A virtual server is hidden by the decisions on all its items.
+        if code == Code::AccessDenied
+            && !matches!(context.source, CallSource::Virtual(_))
+            && let Err(denial) = self.judge(&policy, &caller, context, name)
+        {
+            (call.rule, call.decided_by) = (denial.rule, denial.decider);
+        }
+        recorder.record_counted(call);
+    }
+}

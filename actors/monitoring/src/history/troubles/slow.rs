@@ -1,0 +1,110 @@
+//! When a tool is slow: the median of its answers in five minutes, and its last answer, took three times as long as usual.
+//!
+//! The warning ends with one answer at the usual speed. If it keeps coming back, it needs a whole trail of them.
+
+use std::collections::BTreeMap;
+
+use serde::{Deserialize, Serialize};
+use troupe_policy::OTHER;
+use troupe_protocol::call_record::CallRecordOutcome;
+
+use super::seen::those;
+use super::{Judge, Offer, State, Trouble};
+use crate::history::counting::{Durations, HOUR_S, KEPT_S, Row};
+use crate::history::report::Period;
+use crate::history::trail::{Calls, Subject, median_ms, total};
+
+const SLOW_CALLS_MIN: u64 = 3;
+const SLOW_FACTOR: u64 = 3;
+/// A quicker call is never slow.
+pub const SLOW_MS_MIN: u64 = 1_000;
+/// For a tool without a usual duration.
+const SLOW_MS_DEFAULT: u64 = 5_000;
+const USUAL_CALLS_MIN: u64 = 20;
+
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub struct Slow {
+    pub since_us: i64,
+    /// As at the start, so that the slow calls do not become usual.
+    pub usual_ms: Option<u64>,
+    /// The slow calls of the trail.
+    pub calls: Vec<Calls>,
+}
+
+impl Judge<'_> {
+    pub(super) fn of_durations(&self, tool: &Subject, before: &Trouble, offer: &Offer) -> Trouble {
+        let seen = self.seen(tool, before, offer.since_us, |calls| !calls.is_bad());
+        let minutes = seen.last_minutes(self.now_us);
+        let usual_ms = match ((self.expected_ms)(&tool.scope, &tool.name), &before.state) {
+            (Some(expected_ms), _) => Some(u64::from(expected_ms)),
+            (None, State::Slow(slow)) if slow.usual_ms.is_some() || minutes.is_empty() => slow.usual_ms,
+            // A tool that was never quicker gets its usual duration later, with a call.
+            (None, _) => self.usual.of(&tool.scope, &tool.name).map(|ms| ms as u64),
+        };
+        let slow_ms = match usual_ms {
+            Some(usual_ms) => SLOW_MS_MIN.max(usual_ms * SLOW_FACTOR),
+            None if offer.has_long_calls => u64::MAX,
+            None => SLOW_MS_DEFAULT,
+        };
+        let is_slow = |call: &Calls| call.duration_ms >= slow_ms;
+        let (calls, is_last_slow) = (
+            those(&seen.trail, is_slow),
+            seen.trail.last().is_some_and(is_slow),
+        );
+        let first_us = calls.first().map_or(self.now_us, |call| call.at_us);
+        let goes_on = is_last_slow || (before.flaps() && !calls.is_empty());
+        let begins = is_last_slow && total(&minutes) >= SLOW_CALLS_MIN && median_ms(&minutes) >= slow_ms;
+        let slow = State::Slow(Slow {
+            since_us: before.since_us().unwrap_or(first_us),
+            usual_ms,
+            calls,
+        });
+        match before.is_open() {
+            true if goes_on => before.with(slow),
+            true => before.ended_by(seen.trail.last()),
+            false if begins => before.opened(slow, self.now_us),
+            false => before.clone(),
+        }
+    }
+}
+
+/// How long tools took in the days before the last full hour.
+#[derive(Default)]
+pub struct UsualDurations {
+    pub period: Period,
+    /// Of answered calls, by server and tool.
+    tools: BTreeMap<(String, String), Durations>,
+}
+
+impl UsualDurations {
+    /// Empty durations for a later period, if these are out of date.
+    pub fn successor(&self, now_s: i64) -> Option<Self> {
+        let hour_s = now_s - now_s % HOUR_S;
+        let period = Period::between(hour_s - KEPT_S, hour_s - HOUR_S, now_s);
+        (period != self.period || self.tools.is_empty()).then(|| Self {
+            period,
+            ..Self::default()
+        })
+    }
+
+    pub fn add(
+        &mut self,
+        Row {
+            series, durations, ..
+        }: Row,
+    ) {
+        if series.outcome == CallRecordOutcome::Answered && !["", OTHER].contains(&series.tool.as_str()) {
+            self.tools
+                .entry((series.server, series.tool))
+                .or_default()
+                .add(&durations);
+        }
+    }
+
+    fn of(&self, server: &str, tool: &str) -> Option<f64> {
+        let durations = self.tools.get(&(server.to_owned(), tool.to_owned()))?;
+        durations
+            .percentile_ms(50)
+            .filter(|_| durations.calls() >= USUAL_CALLS_MIN)
+    }
+}

@@ -1,0 +1,230 @@
+//! Gives the judge what it needs, and stores what it finds.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Duration;
+
+use tokio::time::Instant;
+use troupe_protocol::access::Role;
+use troupe_protocol::api::Warning;
+use troupe_protocol::cluster::ClusterFormat;
+use troupe_protocol::console::{Attention, CallHistoryQuery};
+use troupe_protocol::error::Coded;
+use troupe_runtime::Deadline;
+use troupe_store::replicated::WRITE_WITHIN;
+use troupe_store::{Change, RECORD_BYTES_MAX, RecordBatch, WriteError};
+
+use super::report::Period;
+use super::trail::{CallsBySubject, SECOND_US, Subject, TRAIL_STEP_S};
+use super::troubles::{Judge, Offers, Trouble, Troubles, changes};
+use super::wording::{self, Found};
+use super::{HistoryError, HistoryHandle, Stored, now_us};
+
+/// A verdict is kept for so many times as long as it took, within these bounds.
+const FRESH_FACTOR: u32 = 5;
+const FRESH_FOR_MIN: Duration = Duration::from_secs(2);
+const FRESH_FOR_MAX: Duration = Duration::from_secs(10);
+const WRITTEN_AT_ONCE_MAX: usize = 200;
+const ALL_TRAILS: Period = Period {
+    step_s: TRAIL_STEP_S,
+    since_s: 0,
+    until_s: i64::MAX,
+};
+
+pub(super) struct Verdict {
+    fresh_until: Instant,
+    /// A second write would meet the first one's records.
+    is_written: AtomicBool,
+    stored: Troubles,
+    troubles: Troubles,
+    found: Vec<Found>,
+}
+
+impl Verdict {
+    fn find(&self, id: &str) -> Result<&Found, HistoryError> {
+        let found = self
+            .found
+            .iter()
+            .find(|found| found.attention.id.as_deref() == Some(id));
+        found.ok_or_else(|| HistoryError::NoWarning(id.to_owned()))
+    }
+}
+
+impl HistoryHandle {
+    /// Tells which servers and tools exist. Only those have warnings.
+    pub fn follow_offers(&self, offers: Box<dyn Fn() -> Offers + Send + Sync>) {
+        let _ = self.0.offers.set(offers); // a node has one registry
+    }
+
+    /// The warnings about calls, as operators may see them.
+    ///
+    /// # Errors
+    /// When the disk fails.
+    pub async fn warnings(&self) -> Result<Vec<Attention>, HistoryError> {
+        let verdict = self.verdict().await?;
+        Ok(verdict
+            .found
+            .iter()
+            .map(|found| found.attention.clone())
+            .collect())
+    }
+
+    /// The servers that have a warning about failed calls, of their own or of a tool. None if the disk fails, which is a warning itself.
+    pub async fn failing_servers(&self) -> BTreeSet<String> {
+        let warnings = self.warnings().await.unwrap_or_default().into_iter();
+        warnings
+            .filter(|found| found.warning.code == Warning::CALLS_FAILING)
+            .map(|found| found.warning.subject)
+            .collect()
+    }
+
+    /// The warning with this ID.
+    ///
+    /// # Errors
+    /// When there is none, or the disk fails.
+    pub async fn warning(&self, id: &str) -> Result<Attention, HistoryError> {
+        let verdict = self.verdict().await?;
+        verdict.find(id).map(|found| found.attention.clone())
+    }
+
+    /// Ends a warning, so that only later calls count.
+    ///
+    /// # Errors
+    /// When there is no such warning, or the cluster does not take the change.
+    pub async fn dismiss(&self, id: &str) -> Result<(), HistoryError> {
+        let verdict = self.verdict().await?;
+        let found = verdict.find(id)?;
+        if !self.stores_troubles() {
+            return Err(HistoryError::EarlierRelease);
+        }
+        let end = |subject: &Subject| {
+            // The clock of another node may be ahead.
+            let last_us = verdict.troubles.get(subject).map_or(0, Trouble::last_us);
+            Change::Put(subject.key(), Trouble::ended(last_us.max(now_us())))
+        };
+        for subjects in found.subjects.chunks(WRITTEN_AT_ONCE_MAX) {
+            let ends: Vec<_> = subjects.iter().map(end).collect();
+            let written = self.0.troubles.batch(ends).await;
+            written.map_err(|error| HistoryError::NotWritten(error.code(), error.to_string()))?;
+        }
+        *self.0.verdict.lock().await = None;
+        Ok(())
+    }
+
+    /// Stores the troubles that have changed, unless a person has ended one meanwhile. For the leader.
+    pub(crate) async fn store_troubles(&self) -> Result<(), WriteError> {
+        let Some(verdict) = self.verdict().await.ok().filter(|_| self.stores_troubles()) else {
+            return Ok(());
+        };
+        if verdict.is_written.swap(true, Ordering::Relaxed) {
+            return Ok(());
+        }
+        let (tree, mut batch) = (&self.0.troubles, RecordBatch::default());
+        for (subject, trouble) in changes(&verdict.stored, &verdict.troubles, now_us())
+            .into_iter()
+            .take(WRITTEN_AT_ONCE_MAX)
+        {
+            let key = subject.key();
+            if batch.bytes() > RECORD_BYTES_MAX || !tree.is_writable(&key)? {
+                continue;
+            }
+            let before = verdict.stored.get(subject);
+            tree.guard_into(
+                &mut batch,
+                &key,
+                before.and_then(|before| tree.version_of(&key, before)),
+            );
+            match trouble {
+                Some(trouble) => tree.put_into(&mut batch, &key, trouble)?,
+                None => tree.remove_into(&mut batch, &key),
+            }
+        }
+        match batch.is_empty() {
+            true => Ok(()),
+            false => {
+                self.0
+                    .store
+                    .write_records(batch, Deadline::within(WRITE_WITHIN))
+                    .await
+            }
+        }
+    }
+
+    fn stores_troubles(&self) -> bool {
+        self.0.cluster.membership().format() >= ClusterFormat::V4
+    }
+
+    async fn verdict(&self) -> Result<Arc<Verdict>, HistoryError> {
+        let mut known = Arc::clone(&self.0.verdict).lock_owned().await;
+        if let Some(verdict) = known
+            .as_ref()
+            .filter(|verdict| Instant::now() < verdict.fresh_until)
+        {
+            return Ok(Arc::clone(verdict));
+        }
+        let history = self.clone();
+        // The thread keeps the verdict, because the caller may give up first.
+        let judge = move |stored: &mut Stored| {
+            let verdict = Arc::new(history.judge(stored)?);
+            *known = Some(Arc::clone(&verdict));
+            Ok(verdict)
+        };
+        self.with(judge).await
+    }
+
+    /// Blocks.
+    fn judge(
+        &self,
+        Stored {
+            database,
+            usual,
+            trails,
+            ..
+        }: &mut Stored,
+    ) -> Result<Verdict, HistoryError> {
+        let began = Instant::now();
+        let (now_us, all, mut steps) = (now_us(), CallHistoryQuery::default(), CallsBySubject::default());
+        let trails = match trails {
+            Some(trails) => trails,
+            None => {
+                let mut read = CallsBySubject::default();
+                database.scan(ALL_TRAILS, &all, |row| read.add_trail(&row))?;
+                trails.insert(read)
+            }
+        };
+        database.scan(Judge::period(now_us / SECOND_US), &all, |row| {
+            steps.add_step(&row)
+        })?;
+        if !steps.0.is_empty()
+            && let Some(mut later) = usual.successor(now_us / SECOND_US)
+        {
+            database.scan(later.period, &all, |row| later.add(row))?;
+            *usual = later;
+        }
+        let mut stored = Troubles::new();
+        for record in self.0.troubles.scan_prefix("") {
+            let (key, trouble) = record.map_err(|error| HistoryError::Storage(error.to_string()))?;
+            stored.extend(Subject::of_key(&key).map(|subject| (subject, trouble)));
+        }
+        let expected_ms = |server: &str, tool: &str| self.0.expected.get(server).ok()??.get(tool).copied();
+        let judge = Judge {
+            now_us,
+            stored: &stored,
+            trails,
+            steps: &steps,
+            offers: &self.0.offers.get().map(|offers| offers()).unwrap_or_default(),
+            usual,
+            expected_ms: &expected_ms,
+        };
+        let troubles = judge.troubles();
+        Ok(Verdict {
+            fresh_until: Instant::now()
+                + (began.elapsed() * FRESH_FACTOR).clamp(FRESH_FOR_MIN, FRESH_FOR_MAX),
+            is_written: AtomicBool::new(false),
+            found: wording::warnings(&troubles, self.0.error_messages.are_shown_to(Role::Operator)),
+            stored,
+            troubles,
+        })
+    }
+}

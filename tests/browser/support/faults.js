@@ -1,0 +1,49 @@
+// Four faults at once that no health check finds.
+import assert from "node:assert/strict";
+import { mkdtempSync, readdirSync } from "node:fs";
+import { join } from "node:path";
+import { eventually, servers } from "./node.js";
+
+const WAITING_CALLS = 12;
+
+async function repeat(times, call) {
+  for (let count = 0; count < times; count++) await call();
+}
+
+/**
+ * Causes these faults on running nodes, and returns when the first node warns of all:
+ * - `reports/wait_and_read` never answers, and its callers give up.
+ * - `billing/list_invoices` fails 20 of 20 calls, while `billing/look_up` answers 100.
+ * - `nightly-batch` is past its limit `batch-daily`.
+ * - `old-laptop` goes on with a revoked key.
+ */
+export async function causeFourFaults(nodes) {
+  const [first] = nodes;
+  for (const name of ["billing", "reports", "wiki"]) await first.addServer(name, servers.troubled);
+  await first.send("PUT", "/api/v1/limits/batch-daily", { calls: 5, per: "day", key: "nightly-batch" });
+  const [keys, calls] = [[], []];
+  for (const [index, name] of ["old-laptop", "dashboard", "support-desk", "nightly-batch"].entries()) {
+    keys.push(await first.send("POST", "/api/v1/keys", { name, role: "user" }));
+    calls.push(await nodes[index % nodes.length].mcp(keys[index].key));
+  }
+  const [laptop, dashboard, desk, batch] = calls;
+
+  const folder = mkdtempSync(join(first.folder, "calls-"));
+  const waiting = Array.from({ length: WAITING_CALLS }, (_, index) => dashboard("reports__wait_and_read", { folder, name: `${index}` }).catch(String));
+  await eventually("the calls at the server", 60_000, () => readdirSync(folder).length === WAITING_CALLS);
+
+  await repeat(100, () => desk("billing__look_up"));
+  await repeat(20, () => desk("billing__list_invoices", { all: true }));
+  await repeat(60, () => batch("wiki__look_up"));
+
+  assert.match(await laptop("wiki__look_up"), /"done"/);
+  await first.send("DELETE", `/api/v1/keys/${keys[0].id}`);
+  await repeat(50, () => laptop("wiki__look_up"));
+
+  await dashboard.cancelAll();
+  await Promise.all(waiting);
+  await eventually("the four warnings", 120_000, async () => {
+    const named = (await first.get("/api/v1/overview")).warnings.flatMap(({ tool, clients = [] }) => [tool, ...clients]);
+    return ["wait_and_read", "list_invoices", "nightly-batch", "old-laptop"].every((name) => named.includes(name));
+  });
+}
