@@ -184,15 +184,21 @@ async fn the_history_of_a_client_reaches_the_model() {
     let script = Script::start(200_000, 0).await;
     let node = script.node().await;
     let message = |role: &str, text: &str| json!({ "role": role, "content": text });
-    let history = [
-        message("user", "My seat is 14C."),
-        message("assistant", "Noted."),
-        message("user", "Which seat is mine?"),
-    ];
-    for (path, member) in [("/v1/responses", "input"), ("/v1/chat/completions", "messages")] {
+    let history = |seat: &str| {
+        [
+            message("user", seat),
+            message("assistant", "Noted."),
+            message("user", "Which seat is mine?"),
+        ]
+    };
+    // The histories differ, because a later message may continue any conversation that has its history.
+    for (path, member, seat) in [
+        ("/v1/responses", "input", "I sit in 14C."),
+        ("/v1/chat/completions", "messages", "My seat is 14C."),
+    ] {
         script.then([calls("lab__weigh_sample", json!({ "n": 1 })), Step::Says("14C.")]);
         node.api
-            .post(path, &json!({ "model": "troupe", member: history }))
+            .post(path, &json!({ "model": "troupe", member: history(seat) }))
             .await
             .ok();
         let request = script.last_request();
@@ -201,7 +207,7 @@ async fn the_history_of_a_client_reaches_the_model() {
                 texts(&request, "user")[0].as_str(),
                 texts(&request, "assistant")[0].as_str()
             ),
-            ("My seat is 14C.", "Noted.")
+            (seat, "Noted.")
         );
     }
     // The second message edits the first, so its conversation is a branch.
@@ -209,7 +215,7 @@ async fn the_history_of_a_client_reaches_the_model() {
     for question in ["Thanks.", "Is it at a window?"] {
         script.then([Step::Says("Yes.")]);
         let messages = [
-            history.as_slice(),
+            history("My seat is 14C.").as_slice(),
             &[message("assistant", "14C."), message("user", question)],
         ]
         .concat();
