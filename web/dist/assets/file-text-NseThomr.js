@@ -1,0 +1,1 @@
+async function e(e,t){let n=new Uint8Array(await e.arrayBuffer()),r=(n[0]??0)<<8|(n[1]??0);return new TextDecoder(r===65534?`utf-16le`:r===65279?`utf-16be`:`utf-8`,t).decode(n)}export{e as t};

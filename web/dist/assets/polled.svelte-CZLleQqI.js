@@ -1,1 +1,0 @@
-import{Et as e}from"./session.svelte-DXWBxjFX.js";import{st as t}from"./index-CJbmvrbi.js";import{l as n}from"./Problem-BDQbykIB.js";function r(r,i){let a=new n,o=()=>void a.load(i);return e(()=>{o();let e=typeof r==`number`?r:r();if(e!==null)return t(e,o,a)}),Object.assign(a,{read:o})}export{r as t};
