@@ -1,6 +1,6 @@
 //! The content of kept results: a second node has a copy, so that it can be read when the node that made the call has stopped.
 //!
-//! The runner of a long call has the copy made before it writes the end. Otherwise the record names the node for the copy, which
+//! The copy is made before the record names the file. If no node takes it in time, the record names the node for the copy, which
 //! fetches the content as soon as it sees the record. Each node removes its file when the record expires; a file that no record names
 //! is swept after an hour. Before one of the two nodes leaves the cluster, another node takes its place in the record.
 
@@ -22,7 +22,7 @@ use super::{KeptContext, KeptError, KeptHandle, now};
 
 /// Asks another node to copy a file of this one. The answer says whether it has stored the file.
 const TOPIC: ObserveTopic = ObserveTopic::new("kept_copy");
-/// How many nodes are asked, one after the other, and the timeout for each. The caller of a long call waits meanwhile.
+/// How many nodes are asked, one after the other, and the timeout for each. The caller waits meanwhile.
 const ASKED_NODES_MAX: usize = 3;
 const ANSWERED_WITHIN: Duration = Duration::from_secs(2);
 /// Results that a node copies at the same time: each is in memory meanwhile.

@@ -11,7 +11,7 @@ use troupe_protocol::long_call::{LongCallId, LongCallState};
 use troupe_protocol::mcp::Era;
 use troupe_protocol::time::Timestamp;
 use troupe_runtime::Deadline;
-use troupe_store::{BlobId, RecordBatch, WriteError};
+use troupe_store::{BlobId, RecordBatch, StoreError, WriteError};
 use ulid::Ulid;
 
 use super::record::{KeptCall, KeptResult, READABLE_FOR, Stage};
@@ -34,12 +34,14 @@ enum Stored {
     Failure(Era, UpstreamError),
 }
 
-/// The file of an outcome, as its record names it.
+/// The file of a result, as its record names it.
 pub(super) struct OutcomeFile {
     pub blob: BlobId,
     pub bytes: u64,
     pub node: NodeId,
     pub copy: Option<NodeId>,
+    /// Whether two nodes have stored it.
+    pub is_copied: bool,
 }
 
 impl Outcome {
@@ -92,14 +94,14 @@ impl KeptHandle {
         result: &RawValue,
     ) -> Result<(String, Timestamp), WriteError> {
         let context = &self.context;
-        let (id, node) = (Ulid::generate().to_string(), context.cluster.node_id());
-        let blob = context.store.blobs().put(file_with(&id, result.get())).await?;
+        let id = Ulid::generate().to_string();
+        let file = context.store_file(&id, result.get()).await?;
         let identity = context.policy.load().caller(request.principal).identity();
         let record = KeptResult {
-            node,
-            copy: copies::nodes_for_copy(&context.cluster.membership(), node).pop(),
-            blob: blob.to_string(),
-            bytes: Some(result.get().len() as u64),
+            node: file.node,
+            copy: file.copy,
+            blob: file.blob.to_string(),
+            bytes: Some(file.bytes),
             identity,
             server: request.server.clone(),
             tool: tool.to_owned(),
@@ -126,6 +128,19 @@ impl KeptHandle {
 }
 
 impl KeptContext {
+    /// Writes the file of a result, and has it copied. If no node takes the copy now, one of them keeps trying when it sees the record.
+    async fn store_file(&self, id: &str, content: &str) -> Result<OutcomeFile, StoreError> {
+        let blob = self.store.blobs().put(file_with(id, content)).await?;
+        let (node, copied) = (self.cluster.node_id(), self.have_copied(&blob).await);
+        Ok(OutcomeFile {
+            blob,
+            bytes: content.len() as u64,
+            node,
+            copy: copied.or_else(|| copies::nodes_for_copy(&self.cluster.membership(), node).pop()),
+            is_copied: copied.is_some(),
+        })
+    }
+
     /// Writes the file of an outcome, and has it copied. If no node stores it, the call still ends, and its result is lost.
     pub(super) async fn store_outcome(&self, id: LongCallId, outcome: &Outcome) -> Option<OutcomeFile> {
         let stored = match outcome.reply.clone() {
@@ -134,28 +149,22 @@ impl KeptContext {
             Err(error) => Stored::Failure(outcome.era, error),
         };
         let content = serde_json::to_string(&stored).ok()?;
-        let (file, bytes) = (file_with(&id.to_string(), &content), content.len() as u64);
-        let own = self.cluster.node_id();
-        let (blob, node, copy) = match self.store.blobs().put(file.clone()).await {
-            Ok(blob) => {
-                // If no node takes the copy now, one of them keeps trying after the end.
-                let later = || copies::nodes_for_copy(&self.cluster.membership(), own).pop();
-                let copy = self.have_copied(&blob).await.or_else(later);
-                (blob, own, copy)
-            }
+        match self.store_file(&id.to_string(), &content).await {
+            Ok(file) => return Some(file),
             Err(error) => {
                 tracing::warn!(call = %id, %error, "cannot store the result of a long call on this node");
-                let blob = BlobId::of(&file);
-                self.here.lock().ending.insert(id, Some((blob.clone(), file)));
-                let node = self.have_copied(&blob).await?;
-                (blob, node, Some(own))
             }
-        };
+        }
+        let file = file_with(&id.to_string(), &content);
+        let blob = BlobId::of(&file);
+        self.here.lock().ending.insert(id, Some((blob.clone(), file)));
+        let node = self.have_copied(&blob).await?;
         Some(OutcomeFile {
             blob,
-            bytes,
+            bytes: content.len() as u64,
             node,
-            copy,
+            copy: Some(self.cluster.node_id()),
+            is_copied: false,
         })
     }
 

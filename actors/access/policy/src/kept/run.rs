@@ -140,17 +140,21 @@ impl Run {
             }
             applies
         };
-        loop {
-            // Again for each attempt: without a majority the copy may have failed, and files without a record are swept.
-            let file = context.store_outcome(self.id, outcome).await;
-            let Err(error) = context.change(self.id, file.as_ref(), end).await else {
-                return;
-            };
+        let mut file = context.store_outcome(self.id, outcome).await;
+        while let Err(error) = context.change(self.id, file.as_ref(), end).await {
             tracing::debug!(call = %self.id, %error, "cannot store the end of a long call yet");
             tokio::time::sleep(RETRY_AFTER).await;
             while context.linearize().await.is_err() {
                 tokio::time::sleep(RETRY_AFTER).await;
             }
+            // Without a majority the copy may have failed, and files without a record are swept.
+            if let Some(stored) = &file
+                && stored.is_copied
+                && context.store.blobs().contains(&stored.blob).await
+            {
+                continue;
+            }
+            file = context.store_outcome(self.id, outcome).await;
         }
     }
 }
