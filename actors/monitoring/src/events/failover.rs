@@ -207,7 +207,7 @@ impl EventsHandle {
             failover.calls_lost = answers.iter().map(|calls| calls.lost).sum();
             // After the other nodes' calls, so that a call that one of them has recorded is not counted again.
             note_unknown_calls(&mut failover, sources).await;
-            note_continued_calls(&mut failover, event.at, &sources.upstreams).await;
+            note_continued_calls(&mut failover, event.at, &sources.upstreams);
             // Calls of sessions are repeated only after the lease of the failed node has run out.
             let has_settled = failover.moved_ms.is_some() && age > self.cluster.with_failover(MARGIN);
             failover.is_complete = has_settled && answers.iter().all(|calls| calls.running == 0);
@@ -264,23 +264,21 @@ async fn note_unknown_calls(failover: &mut Failover, sources: &EventSources) {
 }
 
 /// Counts the long calls that came through the failed node, and that another node was running.
-async fn note_continued_calls(failover: &mut Failover, failed_at: Timestamp, upstreams: &UpstreamsHandle) {
+fn note_continued_calls(failover: &mut Failover, failed_at: Timestamp, upstreams: &UpstreamsHandle) {
     let Some(kept) = upstreams.gate().kept() else {
         return;
     };
-    let Ok(calls) = kept.list(None).await else {
+    let Ok(calls) = kept.list(None) else {
         return;
     };
     let mut continued = 0;
     for call in calls {
-        let was_unfinished = call.began_at <= failed_at && call.ended_at.is_none_or(|at| at > failed_at);
+        let shown = call.shown();
+        let was_unfinished = call.began_at <= failed_at && shown.ended_at.is_none_or(|at| at > failed_at);
         if was_unfinished
-            && call.node != failover.node
-            && call.state != LongCallState::Unknown
-            && kept
-                .get(call.id, None)
-                .await
-                .is_ok_and(|call| call.entry == failover.node)
+            && call.entry == failover.node
+            && shown.node != failover.node
+            && shown.state != LongCallState::Unknown
         {
             continued += 1;
         }

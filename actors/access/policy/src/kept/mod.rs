@@ -23,7 +23,7 @@ mod run;
 mod tests;
 mod upkeep;
 
-use std::collections::HashSet;
+use std::collections::{HashMap, HashSet};
 use std::fmt;
 use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering::Relaxed};
 use std::sync::{Arc, OnceLock};
@@ -36,7 +36,7 @@ use tokio::sync::{Notify, Semaphore};
 use troupe_cluster::ClusterHandle;
 use troupe_protocol::access::Principal;
 use troupe_protocol::id::NodeId;
-use troupe_protocol::long_call::{CallProgress, LongCall, LongCallId, LongCallState};
+use troupe_protocol::long_call::{CallProgress, LongCallId, LongCallState};
 use troupe_runtime::{ActorPath, ChildSpec, Deadline, System};
 use troupe_secrets::vault::VaultHandle;
 use troupe_store::replicated::{Index, WRITE_WITHIN};
@@ -233,38 +233,32 @@ impl KeptHandle {
     ///
     /// # Errors
     /// When the store cannot read them.
-    pub async fn list(&self, of: Option<&Principal>) -> Result<Vec<LongCall>, KeptError> {
+    pub fn list(&self, of: Option<&Principal>) -> Result<Vec<KeptCall>, KeptError> {
         let mut calls = self.context.calls_at("undelivered/", of)?;
         calls.sort_by_key(|call| call.began_at);
-        let (mut unfinished, mut shown) = (Vec::new(), Vec::new());
-        for call in &calls {
-            unfinished.extend(call.is_claimed().then_some(call.id));
-            shown.push(call.shown());
-        }
-        self.add_progress(&mut shown, &unfinished).await;
-        Ok(shown)
+        Ok(calls)
     }
 
-    /// A call as the API shows it, with the progress that its runner has.
-    pub async fn show(&self, call: &KeptCall) -> LongCall {
-        let mut shown = call.shown();
-        if call.is_claimed() {
-            self.add_progress(std::slice::from_mut(&mut shown), &[call.id])
-                .await;
-        }
-        shown
-    }
-
-    async fn add_progress(&self, calls: &mut [LongCall], ids: &[LongCallId]) {
-        let mut presences = self.context.presences(ids).await;
+    /// The last progress that the runners of these calls have. The reader of this module checks who may see it.
+    pub async fn progress(&self, calls: &[KeptCall]) -> HashMap<LongCallId, CallProgress> {
+        let mut claimed = Vec::new();
         for call in calls {
-            let progress = presences.remove(&call.id).and_then(|presence| presence.progress);
-            call.progress = progress.map(|(progress, total, message)| CallProgress {
-                progress,
-                total,
-                message,
-            });
+            claimed.extend(call.is_claimed().then_some(call.id));
         }
+        let mut all = HashMap::new();
+        for (id, presence) in self.context.presences(&claimed).await {
+            if let Some((progress, total, message)) = presence.progress {
+                all.insert(
+                    id,
+                    CallProgress {
+                        progress,
+                        total,
+                        message,
+                    },
+                );
+            }
+        }
+        all
     }
 
     /// Cancels a call, unless it has ended. After the caller's own cancellation, an equal call is a new one; after an operator's

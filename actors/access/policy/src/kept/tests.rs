@@ -145,7 +145,7 @@ async fn calls_that_both_wait_stay_two_and_are_limited() {
     assert_ne!(first.id(), second.id());
     let refusal = bed.begin(1, r#"{"a":1}"#).await.unwrap_err();
     assert_eq!(refusal.code(), Code::TooManyLongCalls);
-    assert_eq!(bed.kept.list(Some(&principal(1))).await.unwrap().len(), 2);
+    assert_eq!(bed.kept.list(Some(&principal(1))).unwrap().len(), 2);
 }
 
 #[tokio::test]

@@ -61,7 +61,7 @@ const RUNNERS: &str = ".long_calls";
 pub struct UpstreamsHandle {
     pub(in crate::upstream) connection_pool: OpaqueArc<UpstreamConnectionPool>,
     /// The endpoint that calls come from, for the call record.
-    source: CallSource,
+    pub(in crate::upstream) source: CallSource,
 }
 
 /// A weak [`UpstreamsHandle`], for components that the handle itself refers to.

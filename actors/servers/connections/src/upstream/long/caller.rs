@@ -19,7 +19,7 @@ use super::runner::dispatch;
 use super::{Order, READ_WITHIN, RunnerEnd, TIMEOUT, denied};
 use crate::upstream::call::connection_key::ConnectionKey;
 use crate::upstream::call::connection_pool::UpstreamConnectionPool;
-use crate::upstream::call::handle::{Target, UpstreamHandle};
+use crate::upstream::call::handle::{Target, UpstreamHandle, UpstreamsHandle};
 use crate::upstream::call::retry::{self, RETRIES_MAX};
 use crate::upstream::messages::CallOptions;
 use crate::upstream::transport::frame;
@@ -143,16 +143,13 @@ impl Caller<'_> {
             let call = self.kept.get(id, None).await?;
             let is_refused = matches!(call.stage, Stage::Ended { was_sent: false, .. });
             if !call.has_ended() || (self.options.answers_at_once && !is_refused) {
-                let mut shown = self.kept.show(&call).await;
-                if shown.progress.is_some() {
-                    // The caller may have lost the right to the tool while it waited.
-                    let decided = self
-                        .upstream
-                        .decide_again(&self.request, Deadline::within(READ_WITHIN));
-                    if decided.await.is_err() {
-                        shown.progress = None;
-                    }
-                }
+                let upstreams = UpstreamsHandle {
+                    connection_pool: self.pool.clone(),
+                    source: self.options.source.clone(),
+                };
+                let shown = upstreams
+                    .show_long_call(self.kept, &call, self.request.principal)
+                    .await;
                 // Clients do not fetch the result of a failed task, so every repeat would get the same task.
                 if is_earlier && call.state() != LongCallState::Succeeded {
                     self.kept.deliver(id);

@@ -99,11 +99,7 @@ impl UpstreamsHandle {
         if !is_removed {
             self.check_reader(&call, principal).await?;
         }
-        let shown = if is_removed {
-            call.shown()
-        } else {
-            kept.show(&call).await
-        };
+        let shown = self.show_long_call(kept, &call, principal).await;
         if !call.has_ended() {
             return Ok((shown, None));
         }
@@ -119,8 +115,7 @@ impl UpstreamsHandle {
         Ok((shown, Some(outcome)))
     }
 
-    /// The long calls that have not ended or whose outcome is not delivered: of this principal, or of all callers. A principal sees
-    /// the progress only of tools that it may still call.
+    /// The long calls that have not ended or whose outcome is not delivered: of this principal, or of all callers.
     ///
     /// # Errors
     /// If the store cannot read them.
@@ -128,18 +123,36 @@ impl UpstreamsHandle {
         let Some(kept) = self.gate().kept() else {
             return Ok(Vec::new());
         };
-        let mut calls = kept.list(of).await?;
-        for shown in &mut calls {
+        let calls = kept.list(of)?;
+        Ok(self.show_long_calls(kept, &calls, of).await)
+    }
+
+    /// Each call as the API shows it. A principal sees the progress only of tools that it may still call.
+    async fn show_long_calls(
+        &self,
+        kept: &KeptHandle,
+        calls: &[KeptCall],
+        of: Option<&Principal>,
+    ) -> Vec<LongCall> {
+        let mut progress = kept.progress(calls).await;
+        let mut all = Vec::new();
+        for call in calls {
+            let mut shown = call.shown();
+            shown.progress = progress.remove(&call.id);
             if let Some(principal) = of
                 && shown.progress.is_some()
+                && (self.is_of_removed_server(call) || self.check_reader(call, principal).await.is_err())
             {
-                let call = kept.get(shown.id, of).await?;
-                if self.is_of_removed_server(&call) || self.check_reader(&call, principal).await.is_err() {
-                    shown.progress = None;
-                }
+                shown.progress = None;
             }
+            all.push(shown);
         }
-        Ok(calls)
+        all
+    }
+
+    async fn show_long_call(&self, kept: &KeptHandle, call: &KeptCall, principal: &Principal) -> LongCall {
+        let calls = std::slice::from_ref(call);
+        self.show_long_calls(kept, calls, Some(principal)).await.remove(0)
     }
 
     /// Cancels a long call, unless it has ended, and withdraws its request for approval. `None` stands for an operator.
