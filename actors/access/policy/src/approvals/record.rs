@@ -1,6 +1,7 @@
 //! The replicated record of an approval, and what becomes of it. Pure.
 
 use std::borrow::Cow;
+use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
@@ -20,11 +21,11 @@ use crate::rules::asking::for_personal_account;
 use crate::{ApprovalNeeded, CallContext, Policy};
 
 /// How long a request waits for a decision.
-const PENDING_MS: i64 = 24 * 60 * 60 * 1_000;
+const PENDING_FOR: Duration = Duration::from_hours(24);
 /// How long the caller has to make an approved call.
-const APPROVED_MS: i64 = 60 * 60 * 1_000;
+const APPROVED_FOR: Duration = Duration::from_hours(1);
 /// How long a rejection is valid. Then the approval of the same call can be requested again.
-const REJECTED_MS: i64 = 10 * 60 * 1_000;
+const REJECTED_FOR: Duration = Duration::from_mins(10);
 const REASON_CHARS_MAX: usize = 500;
 
 /// An approval with the identity of the caller.
@@ -155,7 +156,7 @@ impl<'a> AskedCall<'a> {
                 rule: needed.rule,
                 requirements: Vec::new(),
                 asked_at: now,
-                expires_at: after(now, PENDING_MS),
+                expires_at: now.plus(PENDING_FOR),
                 decided_by: None,
                 reason: None,
                 can_decide: false,
@@ -189,7 +190,7 @@ impl ApprovalRecord {
             if self.approval.state == CallApprovalState::Approved {
                 self.votes.push(Vote {
                     by: self.approval.decided_by.clone().unwrap_or_default(),
-                    at: after(self.approval.expires_at, -APPROVED_MS),
+                    at: (self.approval.expires_at.as_jiff() - APPROVED_FOR).into(),
                     rules: self.rules.clone(),
                     approver: None,
                 });
@@ -220,7 +221,7 @@ impl ApprovalRecord {
         match self.votes.last().filter(|_| is_satisfied) {
             Some(last) => {
                 self.approval.state = CallApprovalState::Approved;
-                self.approval.expires_at = after(last.at, APPROVED_MS);
+                self.approval.expires_at = last.at.plus(APPROVED_FOR);
                 self.approval.decided_by = self.shown(policy).approved_by();
             }
             None => {
@@ -242,7 +243,7 @@ impl ApprovalRecord {
         }
         let mut extended = self.clone();
         extended.rules.extend(added);
-        extended.approval.expires_at = after(now, PENDING_MS);
+        extended.approval.expires_at = now.plus(PENDING_FOR);
         extended.settle(policy);
         Some(extended)
     }
@@ -359,7 +360,7 @@ impl ApprovalRecord {
             });
         } else {
             self.approval.state = CallApprovalState::Rejected;
-            self.approval.expires_at = after(now, REJECTED_MS);
+            self.approval.expires_at = now.plus(REJECTED_FOR);
             self.approval.decided_by = Some(by.to_owned());
         }
         let reason = decision.reason.as_deref().map(str::trim);
@@ -378,8 +379,4 @@ impl ApprovalRecord {
             false => ApprovalError::OthersNeeded(self.shown(policy).waits_for().unwrap_or_default()),
         }
     }
-}
-
-fn after(now: Timestamp, ms: i64) -> Timestamp {
-    Timestamp::from_unix_ms(now.unix_ms().saturating_add(ms))
 }
