@@ -6,7 +6,7 @@
 //! - [`sdks`]: the official SDKs with a short timeout
 //! - [`joining`]: which calls are one, and whose they are; [`tasks`]: long calls as tasks
 //! - [`kills`]: the loss of a node; [`approvals`]: calls that wait for approval; [`removals`]: of a user or a server
-//! - [`stops`]: a node is drained and stopped, or a server is disabled
+//! - [`stops`]: a node is drained and stopped, or a server is disabled; [`restores`]: a backup is restored
 //! - [`random_kills`]: hundreds of calls while nodes and clients are killed
 
 mod approvals;
@@ -16,6 +16,7 @@ mod kills;
 mod ledger;
 mod random_kills;
 mod removals;
+mod restores;
 mod sdks;
 mod stops;
 mod tasks;

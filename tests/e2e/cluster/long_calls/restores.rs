@@ -1,0 +1,50 @@
+//! A restore leaves long calls and their approvals as they are, so it sends no call again.
+
+use serde_json::json;
+
+use super::approvals::approval_of;
+use super::caller::held;
+use super::{BOOK, Office};
+
+#[tokio::test]
+async fn a_restore_sends_no_call_again() {
+    let Some(office) = Office::start().await else {
+        return;
+    };
+    let (asked, at) = ("ledger__book_structured", office.entry);
+    let rule =
+        json!({ "effect": "ask", "callers": ["everyone"], "servers": ["*"], "tools": ["book_structured"] });
+    office.admin().post("/api/v1/access/rules", &rule).await.ok();
+    let (ada, node) = (office.person("ada").await, &office.cluster.nodes[at]);
+    let running = ada.begin(at, BOOK, &held("running")).await;
+    let approved = ada.begin(at, asked, &held("approved")).await;
+    let waiting = ada.begin(at, asked, &held("waiting")).await;
+    office.ledger.wait("booked", "running", 1).await;
+    let used = approval_of(&office, "approved").await;
+    let pending = approval_of(&office, "waiting").await;
+    for id in [&approved, &waiting] {
+        ada.wait_state(at, id, "waiting_for_approval").await;
+    }
+    let folder = tempfile::tempdir().unwrap();
+    let backup = folder.path().join("backup").display().to_string();
+    node.cli(&["backup", &backup]).await.ok();
+
+    let (entries, approve) = (["running", "approved", "waiting"], json!({ "approved": true }));
+    node.api.post(&used, &approve).await.ok();
+    for entry in entries {
+        office.ledger.release(entry);
+    }
+    for id in [&running, &approved] {
+        ada.wait_state(at, id, "succeeded").await;
+    }
+    node.cli(&["restore", &backup, "--replace-everything"]).await.ok();
+
+    assert_eq!(node.api.post(&used, &approve).await.status, 404);
+    node.api.post(&pending, &approve).await.ok();
+    for id in [&running, &approved, &waiting] {
+        ada.wait_state(at, id, "succeeded").await;
+    }
+    for entry in entries {
+        assert_eq!(office.ledger.booked(entry), 1, "{entry}");
+    }
+}
