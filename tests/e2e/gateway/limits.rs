@@ -291,6 +291,11 @@ async fn a_user_is_shown_with_limits_keys_rights_and_only_her_own_calls() {
         let of_user = operator.get(&format!("/api/v1/{filter}=user:ada")).await;
         of_user.problem(403, "T4002");
     }
+    for (caller, calls) in [("ada", 1), ("*da", 1), ("ada-key", 2), ("key:ada-key", 2)] {
+        let path = format!("/api/v1/call-history/calls?server=shop&caller={caller}");
+        let records = operator.get(&path).await.ok();
+        assert_eq!(records["items"].as_array().unwrap().len(), calls, "{caller}");
+    }
     for (api, text) in [
         (&operator, "admin set a limit."),
         (&node.api, "admin set a limit: few."),

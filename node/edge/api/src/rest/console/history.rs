@@ -6,7 +6,7 @@ use troupe_edge::{ApiError, ApiJson, ApiPath, ApiQuery, ApiResult, Caller};
 use troupe_policy::call_records::CallRecordError;
 use troupe_protocol::{
     access::RuleCaller,
-    call_record::{CallRecordPage, CallRecordQuery},
+    call_record::{CallRecordPage, CallRecordQuery, plain_name},
     console::{CallHistory, CallHistoryQuery, ClusterEventPage, ClusterEventQuery, ExpectedDuration},
     error::Code,
     mcp::method,
@@ -60,7 +60,7 @@ fn check_client_filter(state: &ApiState, caller: &Caller, client: Option<&str>) 
 }
 
 /// Returns the call records of the last seven days without users, arguments, rules and addresses of resources. `tool`
-/// finds tools only.
+/// finds tools only. For operators, `caller` finds keys and accounts only.
 #[utoipa::path(
     get, path = "/api/v1/call-history/calls", tag = "observation", params(CallRecordQuery),
     responses((status = 200, body = CallRecordPage))
@@ -71,6 +71,10 @@ async fn list_recent_calls(
     ApiQuery(mut query): ApiQuery<CallRecordQuery>,
 ) -> ApiResult<Json<CallRecordPage>> {
     check_client_filter(&state, &caller, query.caller.as_deref())?;
+    if !state.reads_records(&caller.principal) {
+        // A plain name or a pattern would also find the keys of a user.
+        query.caller = query.caller.map(|name| format!("key:{}", plain_name(&name)));
+    }
     let oldest = Timestamp::from_unix_ms(jiff::Timestamp::now().as_millisecond() - CALLS_AGE_MS_MAX);
     query.since = query.since.max(Some(oldest));
     if query.tool.is_some() {
