@@ -45,6 +45,7 @@ use troupe_identity::access::AccessHandle;
 use troupe_policy::call_records::CallRecordsHandle;
 use troupe_policy::{CallEnd, CallRecorder, FinishedCall, RunningId};
 use troupe_protocol::access::Role;
+use troupe_protocol::cluster::{ClusterFormat, Member};
 use troupe_protocol::console::{CallHistory, CallHistoryQuery};
 use troupe_protocol::error::{Code, Coded};
 use troupe_protocol::id::NodeId;
@@ -226,13 +227,21 @@ impl HistoryHandle {
             verdict: Arc::default(),
         });
         let weak = Arc::downgrade(&shared);
-        let answer = move |question: Bytes, _: EntityContext| -> BoxFuture<'static, _> {
-            let history = weak.upgrade().map(Self);
+        let answer = move |question: Bytes, context: EntityContext| -> BoxFuture<'static, _> {
+            let (history, asker) = (weak.upgrade().map(Self), context.from);
             Box::pin(async move {
                 let (history, known): (_, Versions) =
                     (history.ok_or_else(ServiceError::stopping)?, decode(&question)?);
+                let format = history
+                    .0
+                    .cluster
+                    .membership()
+                    .members
+                    .get(&asker)
+                    .map(Member::format);
+                let keeps_trails = format >= Some(ClusterFormat::V4);
                 let page = history
-                    .with(move |stored| stored.database.later_than(&known))
+                    .with(move |stored| stored.database.later_than(&known, keeps_trails))
                     .await;
                 encode(&page.map_err(|error| ServiceError::from(&error))?)
             })
