@@ -401,7 +401,10 @@ impl Gateway {
         if request.notifications.is_none() || is_about_task {
             return Ok(upstream);
         }
-        let (on_behalf_of, waiting) = (session.on_behalf_of(), upstreams.gate().waiting(&call));
+        let (on_behalf_of, waiting) = (
+            session.on_behalf_of(),
+            upstreams.gate().waiting(&call, Code::CallCancelled),
+        );
         let upstream = upstreams
             .in_older_era(upstream, &on_behalf_of, self.deadline(server))
             .await;

@@ -166,6 +166,34 @@ async fn give_up(node: &Node, upstream: &HttpUpstream) {
     wait_warning(node, "calls_failing", "slow", None).await;
 }
 
+/// A node with the server `shop`, and the key `bot`.
+async fn shop() -> (Node, HttpUpstream, Api) {
+    let (node, upstream) = (NodeOptions::default().start().await, HttpUpstream::start().await);
+    let server = json!({ "name": "shop", "url": upstream.url });
+    node.api.post("/api/v1/servers", &server).await.ok();
+    node.wait_online("shop").await;
+    let bot = with_new_key(&node, "bot").await;
+    (node, upstream, bot)
+}
+
+#[tokio::test]
+async fn a_caller_who_does_not_wait_for_an_approval_is_counted() {
+    let (node, _upstream, bot) = shop().await;
+    let rule = json!({ "effect": "ask", "callers": ["key:bot"], "servers": ["shop"] });
+    node.api.post("/api/v1/access/rules", &rule).await.ok();
+    // The call writes this entry right before it waits.
+    let asked = node.wait_audited("", "approval.ask");
+    tokio::select! {
+        answer = cases::rest(&bot, "shop", "echo", json!({})).send() => panic!("{answer:?}"),
+        _ = asked => {}
+    }
+    eventually("the call in the history", WITHIN, async || {
+        let history = history(&node, "client=bot").await;
+        (with_error(&history, &Code::ApprovalNeeded.to_string()) == 1).then_some(())
+    })
+    .await;
+}
+
 #[tokio::test]
 async fn every_ending_is_counted_once_and_raises_a_warning_if_it_lasts() {
     let options = NodeOptions::default()

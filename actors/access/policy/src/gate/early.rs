@@ -52,11 +52,12 @@ pub fn take_target() -> Option<(ServerName, String)> {
     REQUEST.try_with(|request| request.target.take()).ok()?
 }
 
-/// A call that waits for something before it enters. Dropped, it counts as cancelled.
-#[must_use = "the call counts as cancelled unless the wait is ended"]
+/// A call that waits for something before it enters. Dropped, it counts as ended.
+#[must_use = "the call counts as ended unless the wait is ended"]
 pub struct Waiting<'a> {
     gate: &'a CallGate,
     call: Option<&'a CallContext<'a>>,
+    code: Code,
 }
 
 impl Waiting<'_> {
@@ -69,17 +70,18 @@ impl Waiting<'_> {
 impl Drop for Waiting<'_> {
     fn drop(&mut self) {
         if let Some(call) = self.call {
-            self.gate.end_early(call, Code::CallCancelled);
+            self.gate.end_early(call, self.code);
         }
     }
 }
 
 impl CallGate {
-    /// See [`Waiting`].
-    pub fn waiting<'a>(&'a self, call: &'a CallContext<'a>) -> Waiting<'a> {
+    /// See [`Waiting`]. `code` is the cause if the caller gives up.
+    pub fn waiting<'a>(&'a self, call: &'a CallContext<'a>, code: Code) -> Waiting<'a> {
         Waiting {
             gate: self,
             call: Some(call),
+            code,
         }
     }
 

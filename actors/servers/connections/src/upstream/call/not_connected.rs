@@ -40,7 +40,7 @@ impl UpstreamsHandle {
         call: &CallContext<'_>,
         connection: Pin<&mut impl Future<Output = Result<UpstreamHandle, UpstreamError>>>,
     ) -> Result<UpstreamHandle, UpstreamError> {
-        let waiting = self.gate().waiting(call);
+        let waiting = self.gate().waiting(call, Code::CallCancelled);
         let connected = connection.await;
         waiting.end();
         connected.inspect_err(|error| self.not_connected(call, error))

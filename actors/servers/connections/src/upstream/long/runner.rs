@@ -190,6 +190,11 @@ async fn run(pool: &Pool, job: Job) -> Result<(), KeptError> {
     };
     if let Some(outcome) = outcome {
         runner.run.end(&outcome).await;
+    } else if runner.has_approval() && kept.get(id, None).await.is_ok_and(|call| call.has_ended()) {
+        // Cancelled while it waited. A call that has not ended has moved to another node.
+        let order = &runner.job.order;
+        pool.gate
+            .count_early(&order.principal.name, order.server.as_str(), Code::ApprovalNeeded);
     }
     Ok(())
 }

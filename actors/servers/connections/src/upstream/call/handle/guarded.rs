@@ -113,7 +113,7 @@ impl UpstreamHandle {
         if is_guarded && gate.guards().is_some() {
             let permitted = self.check_before_guards(&request, deadline).await;
             permitted.map_err(|refused| refused.into_error(request.server, request.subject()))?;
-            let waiting = gate.waiting(&request);
+            let waiting = gate.waiting(&request, Code::CallCancelled);
             let checked = self.checked(&request, deadline).await;
             waiting.end();
             let checked = checked?;
@@ -313,7 +313,10 @@ impl UpstreamHandle {
                 answered.await.map_err(failed)?;
             } else if approval.asks_caller() {
                 let shown = approval.approval();
-                match ask_client(client, &shown).await {
+                match self
+                    .for_approval(request, Box::pin(ask_client(client, &shown)))
+                    .await
+                {
                     Asked::Answer(answer) => {
                         let answered = approvals.answer_form(&mut approval, answer, request.principal);
                         answered.await.map_err(failed)?;
@@ -333,10 +336,10 @@ impl UpstreamHandle {
             let until = *wait_until.get_or_insert_with(|| wait_deadline(request.source, deadline));
             let decided = match is_form_closed {
                 true => Some(approval),
-                false => approvals
-                    .decided(approval, request, until)
-                    .await
-                    .map_err(failed)?,
+                false => {
+                    let deciding = Box::pin(approvals.decided(approval, request, until));
+                    self.for_approval(request, deciding).await.map_err(failed)?
+                }
             };
             if let Some(approval) = decided {
                 let refused = |code, reason| refused_by(approval.rejecter(), code, reason);
@@ -356,6 +359,14 @@ impl UpstreamHandle {
                 Err(refused.into_error(request.server, request.subject()).into())
             }
         }
+    }
+
+    /// Waits for a person. A caller who gives up counts like one whose wait is over, so that the server is not blamed.
+    async fn for_approval<F: Future>(&self, request: &CallContext<'_>, wait: F) -> F::Output {
+        let waiting = self.gate().waiting(request, Code::ApprovalNeeded);
+        let output = wait.await;
+        waiting.end();
+        output
     }
 
     /// Consumes the approval.
