@@ -1,6 +1,6 @@
 //! Counts the refusals that the gate has not counted; see [`early`].
 
-use troupe_policy::{CallContext, early};
+use troupe_policy::{CALLS, CallContext, early};
 use troupe_protocol::access::Principal;
 use troupe_protocol::error::{Code, Coded};
 use troupe_protocol::mcp::names;
@@ -21,6 +21,13 @@ impl Gateway {
         refusal
     }
 
+    /// The gate counts calls.
+    pub(super) fn count_served(&self, principal: &Principal, method: &str) {
+        if !CALLS.contains(&method) {
+            self.parts.upstreams.gate().count_served(&principal.name);
+        }
+    }
+
     /// Counts a refusal, and records it if `method` is that of a call.
     pub(super) fn count_refusal(
         &self,
@@ -39,6 +46,9 @@ impl Gateway {
             return;
         }
         let (upstreams, noted) = (&self.parts.upstreams, early::take_target());
+        if !CALLS.contains(&method) {
+            upstreams.gate().note_unserved(&principal.name, code);
+        }
         let noted = noted.as_ref().map(|(server, name)| (server, Some(name.as_str())));
         let Some((server, name)) = noted.or_else(|| target_of(refusal, endpoint)) else {
             return upstreams.gate().count_early(&principal.name, "", code);

@@ -38,7 +38,9 @@ impl Gateway {
         principal: &Principal,
     ) -> Result<Introduction, Refusal> {
         let introduction = self.introduction(endpoint, client, principal).await;
-        introduction.inspect_err(|refusal| self.count_refusal(endpoint, principal, "", refusal))
+        introduction
+            .inspect(|_| self.count_served(principal, ""))
+            .inspect_err(|refusal| self.count_refusal(endpoint, principal, "", refusal))
     }
 
     async fn introduction(

@@ -212,10 +212,10 @@ impl Gateway {
             (_, Endpoint::Server(server)) => Box::pin(self.pass_through(server, request)).await,
             (_, Endpoint::Virtual(name)) => Box::pin(self.answer_for_virtual(name, request)).await,
         };
-        if let Err(refusal) = &answered
-            && !early::is_counted()
-        {
-            self.count_refusal(&endpoint, &principal, &requested, refusal);
+        match &answered {
+            Ok(_) => self.count_served(&principal, &requested),
+            Err(_) if early::is_counted() => {}
+            Err(refusal) => self.count_refusal(&endpoint, &principal, &requested, refusal),
         }
         match answered.map_err(|refusal| self.told_to(audience, refusal)) {
             Err(Refusal::Upstream(UpstreamError::StillRunning(call))) if takes_task => {

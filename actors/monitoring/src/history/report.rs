@@ -114,6 +114,10 @@ impl Report {
             },
             series,
         ) = (self.period, &row.series);
+        // Served requests that are no calls are only for the judge.
+        if series.server.is_empty() && series.outcome == CallRecordOutcome::Answered {
+            return;
+        }
         self.total.add(row);
         self.steps.entry(row.at_s).or_default().add(row);
         let part_s = step_s * ((until_s - since_s) / step_s / TREND_PARTS_MAX + 1);

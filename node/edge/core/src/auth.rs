@@ -79,8 +79,7 @@ pub async fn authorize<A: Future<Output = Response>>(
             let handling = pin!(handler(caller, request));
             let handled = async move {
                 let response = handling.await;
-                let has_failed = response.status().is_client_error() || response.status().is_server_error();
-                if let Some(principal) = principal.filter(|_| has_failed && !early::is_counted()) {
+                if let Some(principal) = principal {
                     endings::count_response(state, &principal, uri.path(), &response);
                 }
                 response
@@ -134,10 +133,12 @@ pub(crate) fn count_refusal(
             .and_then(|token| state.authenticate_session(token))
             .map(|principal| principal.name),
     };
-    state
-        .upstreams
-        .gate()
-        .count_early(client.as_deref().unwrap_or(UNKNOWN_CLIENT), "", cause);
+    let (gate, client) = (
+        state.upstreams.gate(),
+        client.as_deref().unwrap_or(UNKNOWN_CLIENT),
+    );
+    gate.note_unserved(client, cause);
+    gate.count_early(client, "", cause);
 }
 
 /// Records a request that lacks a permission or has wrong credentials.

@@ -1,7 +1,7 @@
 //! Counts the requests for servers that the edge itself ends; see [`troupe_policy::early`].
 
 use axum::response::Response;
-use troupe_policy::{CALLS, CallContext, CallSource};
+use troupe_policy::{CALLS, CallContext, CallSource, early};
 use troupe_protocol::access::Principal;
 use troupe_protocol::error::{Code, Problem};
 use troupe_protocol::jsonrpc::{Message, edit};
@@ -85,9 +85,18 @@ impl<'a> Address<'a> {
     }
 }
 
-/// Counts the error with which a handler has responded.
+/// Counts the error with which a handler has responded, or a served request at `/v1`.
 pub(crate) fn count_response(state: &EdgeState, principal: &Principal, path: &str, response: &Response) {
-    let extensions = response.extensions();
+    let (status, extensions) = (response.status(), response.extensions());
+    if !status.is_client_error() && !status.is_server_error() {
+        if path.starts_with("/v1/") {
+            state.upstreams.gate().count_served(&principal.name);
+        }
+        return;
+    }
+    if early::is_counted() {
+        return;
+    }
     if let Some(failure) = extensions.get::<Failure>() {
         count(state, principal, path, failure);
     } else if let Some(Ok(cause)) = extensions.get::<Box<Problem>>().map(|problem| problem.code.parse::<Code>())
@@ -104,8 +113,11 @@ pub fn count(state: &EdgeState, principal: &Principal, path: &str, failure: &Fai
         return;
     };
     let cause = failure.cause;
-    if source.is_chat() && !OF_OPENAI_REQUESTS.contains(&cause) {
-        return;
+    if source.is_chat() {
+        if !OF_OPENAI_REQUESTS.contains(&cause) {
+            return;
+        }
+        state.upstreams.gate().note_unserved(&principal.name, cause);
     }
     let Ok(server) = ServerName::new(server) else {
         return state.upstreams.gate().count_early(&principal.name, "", cause);

@@ -7,6 +7,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use futures::future::join_all;
+use reqwest::Method;
 use serde_json::{Value, json};
 use tokio::net::TcpStream;
 use tokio::process::Command;
@@ -16,7 +17,7 @@ use troupe_protocol::error::Code;
 use troupe_tests::issue_tracker::IssueTracker;
 use troupe_tests::node::lasting_address;
 use troupe_tests::upstream::HttpUpstream;
-use troupe_tests::{Answer, Api, Node, NodeOptions, eventually};
+use troupe_tests::{Answer, Api, Node, NodeOptions, eventually, wire};
 
 use cases::{Case, Warns};
 
@@ -192,6 +193,29 @@ async fn a_caller_who_does_not_wait_for_an_approval_is_counted() {
         (with_error(&history, &Code::ApprovalNeeded.to_string()) == 1).then_some(())
     })
     .await;
+}
+
+#[tokio::test]
+async fn served_requests_offset_failed_ones_but_hide_no_refused_calls() {
+    let (node, _upstream, bot) = shop().await;
+    let lost = with_new_key(&node, "lost").await;
+    for _ in 0..TIMES {
+        let malformed = bot.request(Method::POST, "/v1/chat/completions");
+        Answer::of(malformed.header("content-type", "application/json").body("{")).await;
+        bot.get("/v1/models").await.ok();
+        wire::Session::open(&bot, "/mcp").await.expect("a session");
+    }
+    // Last, so that a verdict that names this client has seen all requests of the other.
+    for _ in 0..TIMES {
+        wire::Session::open(&lost, "/mcp").await.expect("a session");
+        lost.get("/v1/models").await.ok();
+        Answer::of(cases::rest(&lost, "nowhere", "echo", json!({}))).await;
+    }
+    wait_warning(&node, "callers_refused", "T2003", Some("lost")).await;
+    let overview = node.api.get("/api/v1/overview").await.ok();
+    let names_bot = |warning: &Value| items(&warning["clients"]).any(|name| name == "bot");
+    assert!(!items(&overview["warnings"]).any(names_bot), "{overview:#}");
+    assert_eq!(history(&node, "client=bot").await["total"]["calls"], TIMES);
 }
 
 #[tokio::test]

@@ -2,10 +2,13 @@
 //!
 //! Their errors leave through the gateway or the edge, as do the errors that the gate has counted. So both run each request
 //! [as one](as_one_request), and count its error unless the request [is counted](is_counted) by then.
+//!
+//! A served request that is no call, such as a list, is counted only after such a request of its client has failed. It must offset that
+//! failure, but must not hide a client that connects, lists and is then refused each call.
 
 use std::cell::Cell;
 
-use troupe_protocol::call_fault::fault;
+use troupe_protocol::call_fault::{Fault, fault};
 use troupe_protocol::call_record::CallRecordOutcome;
 use troupe_protocol::error::Code;
 use troupe_protocol::server::ServerName;
@@ -14,6 +17,10 @@ use super::CallGate;
 use crate::call::CallContext;
 use crate::call::recorder::{CallEnd, CallOutcome, CallSource};
 use crate::rules::handle::PolicyHandle;
+
+/// As many as the judge of health reads one by one.
+const SERVED_REQUESTS_MAX: u8 = 20;
+const CLIENTS_MAX: usize = 10_000;
 
 tokio::task_local! {
     static REQUEST: Request;
@@ -101,6 +108,34 @@ impl CallGate {
             server,
             tool: "",
             outcome,
+        });
+    }
+
+    /// Notes the failure of a request that is no call, so that the client's next [served](Self::count_served) ones are counted.
+    pub fn note_unserved(&self, client: &str, code: Code) {
+        if matches!(
+            fault(CallRecordOutcome::Refused, Some(code)),
+            Some(Fault::Caller | Fault::Troupe)
+        ) {
+            let mut clients = self.served_left.lock();
+            if clients.len() >= CLIENTS_MAX {
+                clients.clear();
+            }
+            clients.insert(client.to_owned(), SERVED_REQUESTS_MAX);
+        }
+    }
+
+    /// Counts a served request that is no call, if its client [had a failure](Self::note_unserved) lately.
+    pub fn count_served(&self, client: &str) {
+        match self.served_left.lock().get_mut(client) {
+            Some(left) if *left > 0 => *left -= 1,
+            _ => return,
+        }
+        self.count_ending(&CallEnd {
+            client,
+            server: "",
+            tool: "",
+            outcome: CallOutcome::Succeeded,
         });
     }
 

@@ -20,9 +20,11 @@ pub(crate) mod permit;
 mod pre_check;
 pub(crate) mod recording;
 
+use std::collections::HashMap;
 use std::fmt;
 use std::sync::{Arc, LazyLock, OnceLock};
 
+use parking_lot::Mutex;
 use tokio::sync::watch;
 use troupe_outbound::UpstreamError;
 use troupe_protocol::access::{Principal, RuleId, ToolAnnotations};
@@ -141,6 +143,8 @@ pub struct CallGate {
     pub(super) recorder: OnceLock<Arc<dyn CallRecorder>>,
     pub(super) approvals: OnceLock<ApprovalsHandle>,
     pub(super) guards: OnceLock<GuardsHandle>,
+    /// By client: how many more served requests are counted; see [`early`].
+    served_left: Mutex<HashMap<String, u8>>,
 }
 
 impl fmt::Debug for CallGate {
