@@ -210,6 +210,9 @@ pub struct NodeStatus {
     pub index: IndexProgress,
     /// Number of servers by status.
     pub servers: StatusCounts,
+    /// Those of `servers` that have the warning `calls_failing` and are not offline.
+    #[serde(default)]
+    pub servers_failing: StatusCounts,
     /// Number of enabled servers that are processes without a sandbox.
     #[serde(default)]
     pub servers_without_sandbox: u32,

@@ -14,6 +14,7 @@ use troupe_calls::translation::instructions::{ServerInstructions, longer_than_sh
 use troupe_connections::health::Health;
 use troupe_connections::upstream::UpstreamsHandle;
 use troupe_models::vision::Vision;
+use troupe_monitoring::history::HistoryHandle;
 use troupe_policy::{Action, CallSource, PolicyHandle};
 use troupe_protocol::error::{Coded, Problem};
 use troupe_protocol::server::ServerName;
@@ -34,6 +35,7 @@ pub struct LookedAt<'a> {
     pub vision: &'a Vision,
     pub calculator: &'a Calculator,
     pub policy: &'a PolicyHandle,
+    pub history: &'a HistoryHandle,
 }
 
 pub fn calculator() -> Calculator {
@@ -78,7 +80,9 @@ pub fn register(
         vision,
         calculator,
         policy,
+        history,
     } = looked_at;
+    let history = history.clone();
     let (policy, policy_of_tools) = (policy.clone(), policy.clone());
     let weak = upstreams.downgrade();
     let caller = move || Some(weak.upgrade()?.through(CallSource::Mcp));
@@ -94,6 +98,10 @@ pub fn register(
             policy_of_tools.shows_all_tools(principal, server.as_str())
         }),
         health: Arc::new(health),
+        failing: Arc::new(move || {
+            let history = history.clone();
+            Box::pin(async move { history.failing_servers().await })
+        }),
         router: router.clone(),
         documents: documents.clone(),
         vision: vision.clone(),

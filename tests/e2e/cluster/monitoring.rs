@@ -117,6 +117,14 @@ async fn wait_failing(node: &Node, count: usize) -> Vec<Value> {
     ] {
         assert_eq!(node.metric(series).await, Some(count as f64), "{series}");
     }
+    let status = node.api.get("/api/v1/status").await.ok();
+    assert_eq!(status["servers_failing"]["total"], count, "{status:#}");
+    let listed = node.call_tool("troupe", "list_servers", json!({})).await;
+    assert_eq!(
+        listed["structuredContent"]["servers"][0]["is_failing"],
+        count > 0,
+        "{listed:#}"
+    );
     for command in [&["status"][..], &["server", "list"], &["server", "show", "shop"]] {
         let printed = node.cli(command).await.ok();
         assert_eq!(printed.contains(" failing"), count > 0, "{printed}");

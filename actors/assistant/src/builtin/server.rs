@@ -1,6 +1,7 @@
 //! Runs the tools of the built-in server.
 
 use std::cell::LazyCell;
+use std::collections::BTreeSet;
 use std::fmt;
 use std::sync::Arc;
 
@@ -56,6 +57,8 @@ pub struct BuiltinServices {
     pub shows_all_tools: ServerFilter,
     /// Their current health.
     pub health: Arc<dyn Fn() -> Arc<Health> + Send + Sync>,
+    /// The servers whose calls fail.
+    pub failing: Arc<dyn Fn() -> BoxFuture<'static, BTreeSet<String>> + Send + Sync>,
     /// Finds tools, and knows who may use which.
     pub router: RouterHandle,
     /// Uploaded documents.
@@ -120,23 +123,18 @@ impl Builtin {
         let mut query: ServerQuery = read(arguments)?;
         query.limit = Some(LISTED_SERVERS_MAX);
         let router = self.services.router.with_accounts_of(principal).await;
-        let registered = self.services.registry.view();
-        let page = registered
-            .list_shown(
-                &query,
-                &(self.services.health)(),
-                Audience::Others,
-                |server| (self.services.is_shown)(principal, server),
-                |server| (self.services.shows_all_tools)(principal, server),
-            )
-            .map_err(|error| BuiltinError::InvalidArguments(error.to_string()))?;
+        let failing = (self.services.failing)().await;
+        let (registered, health) = (self.services.registry.view(), (self.services.health)());
+        let is_shown = |server: &ServerName| (self.services.is_shown)(principal, server);
+        let shows_all = |server: &ServerName| (self.services.shows_all_tools)(principal, server);
+        let page = registered.list_shown(&query, &health, &failing, Audience::Others, is_shown, shows_all);
+        let page = page.map_err(|error| BuiltinError::InvalidArguments(error.to_string()))?;
         // Access rules can deny the caller some of the tools that a server reports.
         let permitted = LazyCell::new(|| router.tools_counts(principal));
         let tools_count = |server: &ServerSummary| {
-            let shows_all = (self.services.shows_all_tools)(principal, &server.name);
             let entry = registered.get(server.name.as_str());
             let is_personal = entry.is_some_and(|entry| entry.operation.accounts == Accounts::Personal);
-            match shows_all && !is_personal {
+            match shows_all(&server.name) && !is_personal {
                 true => server.tools_count,
                 false => permitted.get(server.name.as_str()).copied(),
             }
@@ -145,6 +143,7 @@ impl Builtin {
             json!({
                 "name": server.name,
                 "status": server.status,
+                "is_failing": server.is_failing,
                 "tools": tools_count(server),
                 "description": server.description,
             })

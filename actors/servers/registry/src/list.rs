@@ -40,37 +40,15 @@ impl RegistryView {
         health: &Health,
         audience: Audience,
     ) -> Result<ServerPage, RegistryError> {
-        self.list_shown(query, health, audience, |_| true, |_| true)
+        self.list_shown(query, health, &BTreeSet::new(), audience, |_| true, |_| true)
     }
 
     /// The same for a caller who is shown only some servers. Names of tools are searched only at servers that show the caller
-    /// all of them.
+    /// all of them. `failing` has the servers whose calls fail; in the order by status, they follow those that are offline.
     ///
     /// # Errors
     /// As [`Self::list`].
     pub fn list_shown(
-        &self,
-        query: &ServerQuery,
-        health: &Health,
-        audience: Audience,
-        is_shown: impl Fn(&ServerName) -> bool,
-        shows_all_tools: impl Fn(&ServerName) -> bool,
-    ) -> Result<ServerPage, RegistryError> {
-        self.list_judged(
-            query,
-            health,
-            &BTreeSet::new(),
-            audience,
-            is_shown,
-            shows_all_tools,
-        )
-    }
-
-    /// The same with the servers whose calls fail. In the order by status, they follow those that are offline.
-    ///
-    /// # Errors
-    /// As [`Self::list`].
-    pub fn list_judged(
         &self,
         query: &ServerQuery,
         health: &Health,
@@ -101,7 +79,10 @@ impl RegistryView {
             .map(|last| cursor_after(end, &last.listed.entry.name));
         let items = page
             .iter()
-            .map(|hit| summary(hit.listed, hit.report, audience))
+            .map(|hit| ServerSummary {
+                is_failing: hit.is_failing,
+                ..summary(hit.listed, hit.report, audience)
+            })
             .collect();
         Ok(ServerPage {
             items,

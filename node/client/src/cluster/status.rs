@@ -4,10 +4,9 @@ use std::{collections::BTreeSet, fmt::Write, process::ExitCode};
 
 use serde_json::json;
 use troupe_protocol::{
-    api::{CertificateStatus, NodeStatus, Severity, Warning},
+    api::{CertificateStatus, NodeStatus, Severity},
     cluster::ClusterStatus,
-    console::{Attention, ServerPlace},
-    health::HealthStatus,
+    console::Attention,
     routing::{IndexProgress, ModelState, ModelStatus, PlannerKind},
     server::StatusCounts,
 };
@@ -21,9 +20,9 @@ use crate::output::{Output, counted, duration};
 pub async fn run(client: &Client, output: Output) -> Result<ExitCode, CliError> {
     let mut status = client.get(&["status"], &[]).await?;
     let cluster = client.get(&["cluster"], &[]).await?;
-    let (warnings, servers) = match client.get(&["overview"], &[]).await {
-        Ok(mut overview) => (overview["warnings"].take(), overview["servers"].take()),
-        Err(_) => (status["warnings"].clone(), json!([])), // a node of an earlier release
+    let warnings = match client.get(&["overview"], &[]).await {
+        Ok(mut overview) => overview["warnings"].take(),
+        Err(_) => status["warnings"].clone(), // a node of an earlier release
     };
     if output.json {
         status["cluster_warnings"] = warnings;
@@ -32,23 +31,15 @@ pub async fn run(client: &Client, output: Output) -> Result<ExitCode, CliError> 
         return Ok(ExitCode::SUCCESS);
     }
     output.show(
-        json!([status, cluster, warnings, servers]),
-        |(node, cluster, warnings, servers): (
-            NodeStatus,
-            ClusterStatus,
-            Vec<Attention>,
-            Vec<ServerPlace>,
-        )| { in_words(node, &cluster, &warnings, &servers) },
+        json!([status, cluster, warnings]),
+        |(node, cluster, warnings): (NodeStatus, ClusterStatus, Vec<Attention>)| {
+            in_words(node, &cluster, &warnings)
+        },
     )?;
     Ok(ExitCode::SUCCESS)
 }
 
-fn in_words(
-    status: NodeStatus,
-    cluster: &ClusterStatus,
-    warnings: &[Attention],
-    places: &[ServerPlace],
-) -> String {
+fn in_words(status: NodeStatus, cluster: &ClusterStatus, warnings: &[Attention]) -> String {
     let is_model_missing = status.model.state == ModelState::Missing;
     let is_shown = |found: &&Attention| !(is_model_missing && found.warning.code == "model_absent");
     let (notes, urgent): (Vec<&Attention>, Vec<&Attention>) = warnings
@@ -69,7 +60,7 @@ fn in_words(
     let _ = writeln!(
         text,
         "servers  {}",
-        servers_in_words(status.servers, warnings, places)
+        servers_in_words(status.servers, status.servers_failing)
     );
     let _ = writeln!(text, "calls    {} running", status.calls_in_flight);
     let _ = writeln!(
@@ -126,31 +117,18 @@ fn in_words(
     text
 }
 
-/// A failing server counts only as failing. An offline server has no such warning.
-fn servers_in_words(mut servers: StatusCounts, warnings: &[Attention], places: &[ServerPlace]) -> String {
-    let failing = warnings
-        .iter()
-        .filter(|found| found.warning.code == Warning::CALLS_FAILING);
-    let failing: BTreeSet<&str> = failing.map(|found| found.warning.subject.as_str()).collect();
-    for name in &failing {
-        let count = match places
-            .iter()
-            .find(|place| place.name == *name)
-            .map(|place| place.status)
-        {
-            Some(HealthStatus::Degraded) => &mut servers.degraded,
-            Some(HealthStatus::Testing) => &mut servers.testing,
-            _ => &mut servers.online,
-        };
-        *count = count.saturating_sub(1);
-    }
-    let failing = match failing.len() {
+/// A failing server counts only as failing.
+fn servers_in_words(servers: StatusCounts, failing: StatusCounts) -> String {
+    let online = servers.online.saturating_sub(failing.online);
+    let degraded = servers.degraded.saturating_sub(failing.degraded);
+    let testing = servers.testing.saturating_sub(failing.testing);
+    let failing = match failing.total {
         0 => String::new(),
         count => format!(" {count} failing,"),
     };
     format!(
-        "{}: {} online,{failing} {} degraded, {} offline, {} testing, {} disabled",
-        servers.total, servers.online, servers.degraded, servers.offline, servers.testing, servers.disabled
+        "{}: {online} online,{failing} {degraded} degraded, {} offline, {testing} testing, {} disabled",
+        servers.total, servers.offline, servers.disabled
     )
 }
 

@@ -115,6 +115,7 @@ pub(super) fn build(
         screens: &glazyr,
         vision: &vision,
         calculator: &calculator,
+        history: &records.history,
         policy: access.policy(),
     };
     builtin::register(system, looked_at, move || fares.view())?;

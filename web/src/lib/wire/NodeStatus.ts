@@ -66,6 +66,10 @@ index: IndexProgress,
  */
 servers: StatusCounts, 
 /**
+ * Those of `servers` that have the warning `calls_failing` and are not offline.
+ */
+servers_failing: StatusCounts, 
+/**
  * Number of enabled servers that are processes without a sandbox.
  */
 servers_without_sandbox: number, 

@@ -12,7 +12,7 @@
   import { withoutResult } from "$lib/console/series";
   import { ago, count, duration, plural } from "$lib/format";
   import { live } from "$lib/live.svelte";
-  import { descriptionOf, isBuiltIn, protocolOf, registry, startText, statusOf } from "$lib/registry";
+  import { descriptionOf, isBuiltIn, protocolOf, registry, startText } from "$lib/registry";
   import { polled } from "$lib/polled.svelte";
   import { addsFromAddress, param, setParams } from "$lib/query";
   import { Resource } from "$lib/resource.svelte";
@@ -61,9 +61,9 @@
   // The node counts and filters by health checks, which a failing server passes.
   const counts = $derived.by(() => {
     if (!status.data) return undefined;
-    const failing = [...cluster.servers.values()].filter((server) => statusOf(server) === "failing");
-    const counts = { ...status.data.servers, failing: failing.length };
-    for (const { status } of failing) counts[status] = Math.max(0, counts[status] - 1);
+    const { servers, servers_failing: failing } = status.data;
+    const counts = { ...servers, failing: failing.total };
+    for (const checked of ["online", "degraded", "testing"] as const) counts[checked] = Math.max(0, counts[checked] - failing[checked]);
     return counts;
   });
   const shown = $derived((page.data?.items ?? []).filter((server) => !filter || (cluster.stateOf(server) === "failing") === (filter === "failing")));

@@ -91,6 +91,7 @@ fn a_search_finds_words_anywhere_and_puts_names_first() {
     let hidden = view.list_shown(
         &query(json!({"search": "git_diff"})),
         &health,
+        &BTreeSet::new(),
         Audience::Others,
         |_| true,
         |_| false,
@@ -117,7 +118,7 @@ fn lists_are_filtered_sorted_and_paged() {
     assert_eq!(names(&list(json!({"sort": "-latency"}))), ["a", "c", "b", "d"]);
     assert_eq!(names(&list(json!({"sort": "status"}))), ["b", "d", "a", "c"]);
     let (by_status, failing) = (query(json!({"sort": "status"})), BTreeSet::from(["c".to_owned()]));
-    let judged = view.list_judged(
+    let judged = view.list_shown(
         &by_status,
         &health,
         &failing,

@@ -21,7 +21,7 @@ use troupe_protocol::{
     error::Code,
     observe::{ActorReport, ActorStatus},
     record::UnreadableRecord,
-    server::{Operation, ServerName, name::BUILTIN_SERVER},
+    server::{Audience, Operation, ServerName, StatusCounts, name::BUILTIN_SERVER},
 };
 use troupe_runtime::warnings::{of_offline_servers, warnings};
 use utoipa_axum::{router::OpenApiRouter, routes};
@@ -68,6 +68,16 @@ pub async fn status_of(state: &ApiState) -> NodeStatus {
         .warnings
         .extend(call_warnings(state).await.into_iter().map(|found| found.warning));
     status.warnings.sort_by_key(|warning| Reverse(warning.severity));
+    let failing = state.history.failing_servers().await;
+    let (registry, health) = (state.registry.view(), state.health.view());
+    for name in failing {
+        let server = registry.summary(&name, &health, Audience::Others);
+        match server.map(|server| server.status) {
+            None if name == BUILTIN_SERVER => status.servers_failing.add(BUILTIN_STATUS),
+            None | Some(HealthStatus::Offline | HealthStatus::Disabled) => {}
+            Some(checked) => status.servers_failing.add(checked),
+        }
+    }
     status
 }
 
@@ -182,6 +192,7 @@ pub fn status_within(state: &ApiState, cluster: &ClusterStatus) -> NodeStatus {
         planner: index.planner,
         index: index.progress,
         servers,
+        servers_failing: StatusCounts::default(),
         servers_without_sandbox: registry
             .enabled()
             .filter(|entry| is_exposed(&entry.operation))

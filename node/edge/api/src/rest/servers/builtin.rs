@@ -43,6 +43,7 @@ pub async fn add_to(page: &mut ServerPage, query: &ServerQuery, state: &ApiState
 
 async fn summary(state: &ApiState) -> Option<ServerSummary> {
     let name = ServerName::new(BUILTIN_SERVER).ok()?;
+    let is_failing = state.history.failing_servers().await.contains(BUILTIN_SERVER);
     let info = state.upstreams.info(&name)?;
     let upstream = state
         .upstreams
@@ -66,7 +67,7 @@ async fn summary(state: &ApiState) -> Option<ServerSummary> {
         tools_count: u32::try_from(listed.count()).ok(),
         enabled: true,
         status: BUILTIN_STATUS,
-        is_failing: false,
+        is_failing,
         latency_ms: None,
         uptime_24h: None,
         last_active: None,

@@ -73,20 +73,12 @@ async fn list_servers(
     };
     let failing = state.history.failing_servers().await;
     let health = state.health.view();
-    let mut page = view.list_judged(&query, &health, &failing, audience, is_shown, shows_all_tools)?;
+    let mut page = view.list_shown(&query, &health, &failing, audience, is_shown, shows_all_tools)?;
     mark_idle(&state, &mut page.items);
     builtin::add_to(&mut page, &query, &state).await;
-    mark_failing(&state, &mut page.items).await;
     tools::count_permitted(&state, &caller, &mut page.items);
     server_accounts::count_tools(&state, &caller, &mut page.items).await;
     Ok(Json(page))
-}
-
-async fn mark_failing(state: &ApiState, servers: &mut [ServerSummary]) {
-    let failing = state.history.failing_servers().await;
-    for server in servers {
-        server.is_failing = failing.contains(server.name.as_str());
-    }
 }
 
 fn mark_idle(state: &ApiState, servers: &mut [ServerSummary]) {
@@ -333,9 +325,9 @@ pub(super) async fn detail_of(
         if caller.principal.may(Role::Operator) {
             detail.placement = state.placement.describe(name);
         }
+        detail.summary.is_failing = state.history.failing_servers().await.contains(name.as_str());
         let summary = std::slice::from_mut(&mut detail.summary);
         mark_idle(state, summary);
-        mark_failing(state, summary).await;
         tools::count_permitted(state, caller, summary);
         server_accounts::count_tools(state, caller, summary).await;
     }
