@@ -216,6 +216,23 @@ async fn all_nodes_warn_of_a_failing_tool_until_a_person_or_a_success_ends_that(
     wait_event(ended).await;
 }
 
+#[tokio::test]
+async fn a_node_that_joins_later_names_a_revoked_key() {
+    let mut cluster = ClusterOptions::default().start(1).await;
+    let (api, new) = (&cluster.nodes[0].api, json!({ "name": "old", "role": "user" }));
+    let key = api.post("/api/v1/keys", &new).await.ok();
+    let path = format!("/api/v1/keys/{}", key["id"].as_str().unwrap());
+    api.delete(&path).await.ok();
+    let joined = cluster.join().await;
+    let api = &cluster.nodes[joined].api;
+    eventually("a request under the key's name", SETTLED_WITHIN, async || {
+        api.with_key(key["key"].as_str()).get("/v1/models").await;
+        let history = api.try_get("/api/v1/call-history?client=old").await?;
+        (history["total"]["refused"].as_u64()? > 0).then_some(())
+    })
+    .await;
+}
+
 /// The spans from this one to the first of its trace.
 fn way_up<'a>(spans: &'a [SeenSpan], from: &'a SeenSpan) -> Vec<&'a SeenSpan> {
     let mut way = vec![from];

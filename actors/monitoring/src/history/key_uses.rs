@@ -1,7 +1,10 @@
 //! Tells all nodes when each API key was last used. Each node stores the latest time that it knows.
+//!
+//! The former secrets of keys travel with these times, for nodes that join later. Nodes of 0.3 skip such entries.
 
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
+use std::time::Duration;
 
 use parking_lot::Mutex;
 use troupe_cluster::shared_status::{Page, Reader, SharedStatus, read_all};
@@ -15,18 +18,25 @@ use super::EVERY;
 const TOPIC: ObserveTopic = ObserveTopic::new("key_uses");
 /// Revoked keys, and keys that this node does not know yet.
 const UNKNOWN_KEYS_MAX: usize = 16_384;
+const FORMER_SECRETS_EVERY: Duration = Duration::from_secs(5);
 
-/// The latest time that any node has published, in milliseconds.
 #[derive(Default)]
-struct Published(Mutex<HashMap<KeyId, i64>>);
+struct Published {
+    /// The latest time that any node has published, in milliseconds.
+    uses: Mutex<HashMap<KeyId, i64>>,
+    /// Those that are not stored yet.
+    former_secrets: Mutex<HashMap<String, String>>,
+}
 
 impl Reader for Published {
     fn heard(&self, _: NodeId, page: &Page) {
-        let mut published = self.0.lock();
-        for (key, at_ms) in &page.entries {
-            if let (Ok(key), Ok(at_ms)) = (key.parse(), at_ms.parse::<i64>()) {
+        let mut published = self.uses.lock();
+        for (key, text) in &page.entries {
+            if let (Ok(key), Ok(at_ms)) = (key.parse(), text.parse::<i64>()) {
                 let known_ms = published.entry(key).or_default();
                 *known_ms = at_ms.max(*known_ms);
+            } else {
+                self.former_secrets.lock().insert(key.clone(), text.clone());
             }
         }
     }
@@ -44,7 +54,7 @@ pub async fn share(cluster: ClusterHandle, access: AccessHandle) {
             if cluster.membership().members.len() < 2 {
                 continue;
             }
-            let mut published = published.0.lock();
+            let mut published = published.uses.lock();
             for (key, at_ms) in access.merge_key_uses(&published) {
                 published.insert(key, at_ms);
                 own.publish(key.to_string(), at_ms.to_string());
@@ -57,5 +67,29 @@ pub async fn share(cluster: ClusterHandle, access: AccessHandle) {
     tokio::select! {
         () = read_all(cluster.clone(), TOPIC, published.clone()) => {}
         () = merging => {}
+        () = share_former_secrets(&access, &own, &published) => {}
+    }
+}
+
+/// Never ends.
+async fn share_former_secrets(access: &AccessHandle, own: &SharedStatus, published: &Published) {
+    // Each is published once, so that nodes do not bring back to each other what they have pruned.
+    let mut told = HashSet::new();
+    loop {
+        tokio::time::sleep(FORMER_SECRETS_EVERY).await;
+        if told.len() > UNKNOWN_KEYS_MAX {
+            told.clear();
+        }
+        for (hash, json) in access.former_secrets() {
+            if told.insert(hash.clone()) {
+                own.publish(hash, json);
+            }
+        }
+        let heard: Vec<_> = published.former_secrets.lock().drain().collect();
+        if !heard.is_empty()
+            && let Err(error) = access.learn_former_secrets(heard).await
+        {
+            tracing::warn!(%error, "cannot store the name of a revoked API key");
+        }
     }
 }

@@ -11,7 +11,7 @@
 //! - here: the actor and its handle
 //! - `counting`: calls into rows; `report`: rows into totals; `trail`: the last calls of each tool and client, in order
 //! - `troubles`: the judge of health; `wording`: its warnings; `warnings`: the part of the handle that runs both
-//! - `database`: the rows on disk; `key_uses`: when each API key was last used at any node
+//! - `database`: the rows on disk; `key_uses`: when each API key was last used, and its former secrets
 //!
 //! State: local, and copied to all nodes (`history/` in the data folder); expected durations and troubles are replicated. The rows change
 //! too often for the replicated log, and for sled's synchronous file.

@@ -1,6 +1,6 @@
 //! The names of secrets that no longer work, so that a client that still sends one is counted under its own name.
 //!
-//! State: local. Each node notes the secrets that leave its view, whatever removed them. So a node that joins later knows none of them.
+//! State: local. Each node notes the secrets that leave its view, whatever removed them. A node that joins later learns them from the others.
 
 use std::cmp::Reverse;
 use std::collections::HashSet;
@@ -52,6 +52,30 @@ impl Access {
 }
 
 impl AccessHandle {
+    /// The former secrets for other nodes: the hash of each, and its record as JSON. Reads local state.
+    pub fn former_secrets(&self) -> Vec<(String, String)> {
+        let secrets = self.kept.former_secrets.scan_prefix("").flatten();
+        secrets
+            .filter_map(|(hash, secret)| Some((hash, serde_json::to_string(&secret).ok()?)))
+            .collect()
+    }
+
+    /// Adds the [former secrets](Self::former_secrets) of another node that this node lacks.
+    ///
+    /// # Errors
+    /// When the store fails.
+    pub async fn learn_former_secrets(&self, secrets: Vec<(String, String)>) -> Result<(), StoreError> {
+        let mut changes = Vec::new();
+        for (hash, json) in secrets {
+            if let Ok(secret) = serde_json::from_str(&json)
+                && self.kept.former_secrets.get(&hash)?.is_none()
+            {
+                changes.push(Change::Put(hash, secret));
+            }
+        }
+        self.kept.former_secrets.batch(changes).await
+    }
+
     /// The keys that were revoked in the last 30 days, the latest first. Reads local state.
     pub fn revoked_keys(&self) -> Vec<RevokedKey> {
         let mut secrets: Vec<_> = self.kept.former_secrets.scan_prefix("").flatten().collect();
