@@ -1,6 +1,6 @@
 //! The names of secrets that no longer work, so that a client that still sends one is counted under its own name.
 //!
-//! State: local. Each node notes the secrets that leave its view, whatever removed them. A node that joins later learns them from the others.
+//! State: local. Each node notes the secrets that leave its view, whatever removed them. Later nodes learn them from the others.
 
 use std::cmp::Reverse;
 use std::collections::HashSet;
