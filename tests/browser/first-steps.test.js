@@ -102,12 +102,12 @@ test("Ctrl K leads to servers, nodes and tools, and Back keeps a search", async 
     await page.goBack();
     await assertEventually(async () => assert.equal(await page.getByRole("searchbox", { name: /servers/ }).inputValue(), "bill"));
   }
-  for (const action of ["add server", "new key", "invite user"]) {
+  for (const [action, dialog] of Object.entries({ "add server": "Add server", "new key": "Create key", "invite user": "Add user" })) {
     await page.keyboard.press("Control+k");
     await page.getByRole("combobox", { name: "Name" }).fill(action);
     await page.keyboard.press("Enter");
     await page.getByRole("dialog", { name: "Go to" }).waitFor({ state: "detached" });
-    await page.getByRole("dialog").waitFor();
+    await page.getByRole("dialog", { name: dialog }).waitFor();
     await page.keyboard.press("Escape");
     await page.getByRole("dialog").waitFor({ state: "detached" });
   }

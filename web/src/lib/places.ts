@@ -24,10 +24,10 @@ function fixedPlaces(): Place[] {
     ["Page", session.readsRules, { "Access rules": "access/rules", "Who may use what": "access/matrix" }],
     ["Page", session.readsRecords, { Users: "access", Groups: "access/groups", Limits: "access/limits", Guards: "access/guards", "Audit log": "access/audit" }],
     ["Page", session.may("admin"), { Secrets: "registry/secrets", "Language models": "settings" }],
-    ["Action", true, { "Connect a client": "connect", "Create a new API key": `${keys}?add=1` }],
+    ["Action", true, { "Connect a client": "connect", "Create a new API key": `${keys}?add=key` }],
     ["Action", session.may("operator"), { "Drain a node, or run a failover drill": "console/nodes" }],
     ["Action", session.plans, { "Export the setup": "settings/setup", "Plan or apply setup files": "settings/setup" }],
-    ["Action", session.may("admin"), { "Add a server": "registry?add=1", "Add or invite a user": "access?add=1", "Add or invite a node": "console/nodes?add=1", "Download or restore a backup": "console/nodes" }],
+    ["Action", session.may("admin"), { "Add a server": "registry?add=server", "Add or invite a user": "access?add=user", "Add or invite a node": "console/nodes?add=node", "Download or restore a backup": "console/nodes" }],
   ];
   return all.flatMap(([kind, isShown, paths]) => (isShown ? Object.entries(paths).map(([text, path]) => ({ kind, text, href: `#/${path}` })) : []));
 }

@@ -17,9 +17,9 @@ export function setParams(changes: Query): void {
   if (location.hash.slice(1).split("?")[0] === router.location) void replace(withParams(changes));
 }
 
-/** Attached to the button of a list that adds an item: an address with `add` presses it once. */
-export function addsFromAddress(button: HTMLElement): void {
-  if (!param("add")) return;
+/** Attached to the button of a list that adds an item: an address with `add=ITEM` presses it once. The former page also sees the address. */
+export const addsFromAddress = (item: "server" | "key" | "user" | "node") => (button: HTMLElement) => {
+  if (param("add") !== item) return;
   setParams({ add: "" });
   button.click();
-}
+};

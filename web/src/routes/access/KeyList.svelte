@@ -51,7 +51,7 @@
   }
 </script>
 
-{#snippet create(look: string)}<button type="button" class="btn {look} ml-auto" onclick={() => (creating = true)} {@attach addsFromAddress}><Plus class="size-4" aria-hidden="true" />Create key</button>{/snippet}
+{#snippet create(look: string)}<button type="button" class="btn {look} ml-auto" onclick={() => (creating = true)} {@attach addsFromAddress("key")}><Plus class="size-4" aria-hidden="true" />Create key</button>{/snippet}
 {#if !client}
   <div class="mb-4 flex flex-wrap items-center gap-3">
     {#if all?.length}<QuerySearch label={hasAll ? "Search keys and owners" : "Search keys"} class="w-full sm:w-72" />{/if}

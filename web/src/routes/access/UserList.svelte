@@ -74,7 +74,7 @@
 
 <div class="mb-4 flex flex-wrap items-center gap-3">
   {#if list.data && list.data.users.length > 0}<QuerySearch label="Search users" class="w-full sm:w-72" />{/if}
-  {#if session.may("admin")}<button type="button" class="btn btn-primary ml-auto" onclick={() => (adding = true)} {@attach addsFromAddress}><Plus class="size-4" aria-hidden="true" />Add user</button>{/if}
+  {#if session.may("admin")}<button type="button" class="btn btn-primary ml-auto" onclick={() => (adding = true)} {@attach addsFromAddress("user")}><Plus class="size-4" aria-hidden="true" />Add user</button>{/if}
 </div>
 
 <section class="panel" aria-label="Users" aria-busy={list.loading}>

@@ -132,7 +132,7 @@
     {/each}
   </div>
   {#if mayEdit}
-    <button type="button" class="btn btn-primary ml-auto" onclick={() => (adding = true)} {@attach addsFromAddress}><Plus class="size-4" aria-hidden="true" />Add server</button>
+    <button type="button" class="btn btn-primary ml-auto" onclick={() => (adding = true)} {@attach addsFromAddress("server")}><Plus class="size-4" aria-hidden="true" />Add server</button>
   {/if}
 </div>
 

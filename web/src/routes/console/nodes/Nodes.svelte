@@ -34,7 +34,7 @@
     <div class="panel-head">
       <h2>Members</h2>
       {#if !status.data?.has_quorum}<span class="text-bad text-xs font-medium">majority unreachable</span>{/if}
-      {#if session.may("admin")}<button type="button" class="btn btn-primary ml-auto" onclick={() => (isInviting = true)} {@attach addsFromAddress}><Plus class="size-4" aria-hidden="true" />Add a node</button>{/if}
+      {#if session.may("admin")}<button type="button" class="btn btn-primary ml-auto" onclick={() => (isInviting = true)} {@attach addsFromAddress("node")}><Plus class="size-4" aria-hidden="true" />Add a node</button>{/if}
     </div>
     <Table label="Nodes">
       <thead>
