@@ -120,7 +120,7 @@ describe("catalogue", { skip: whyAbsent("sandbox") }, () => {
   });
 
   test("a registry is added, and one click installs its entry", async () => {
-    const page = await loggedIn(browser, node);
+    const page = await loggedIn(browser, node, { route: "/console" });
     await page.getByRole("link", { name: "Add a server" }).click();
     await page.locator("input[type=search]:focus").waitFor();
     await page.getByLabel("URL of a registry").fill(base);

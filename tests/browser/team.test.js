@@ -166,7 +166,7 @@ test("a user creates and revokes a key without an administrator", async () => {
   // The chat loads while the menu is open.
   const menu = page.getByRole("group", { name: /account and appearance/ });
   await page.route("**/Chat-*.js", (route) => menu.waitFor().then(() => route.continue()));
-  await page.goto(url, { waitUntil: "commit" });
+  await page.goto(url.replace("#/login", "#/chat"), { waitUntil: "commit" });
   await page.getByRole("button", { name: /account and appearance/ }).click();
   await page.getByLabel("Message", { exact: true }).waitFor();
   await page.getByRole("link", { name: "API keys" }).click();

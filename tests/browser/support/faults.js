@@ -20,13 +20,13 @@ async function repeat(times, call) {
 export async function causeFourFaults(nodes) {
   const [first] = nodes;
   for (const name of ["billing", "reports", "wiki"]) await first.addServer(name, servers.troubled);
-  await first.send("PUT", "/api/v1/limits/batch-daily", { calls: 5, per: "day", key: "nightly-batch" });
   const [keys, calls] = [[], []];
   for (const [index, name] of ["old-laptop", "dashboard", "support-desk", "nightly-batch"].entries()) {
     keys.push(await first.send("POST", "/api/v1/keys", { name, role: "user" }));
     calls.push(await nodes[index % nodes.length].mcp(keys[index].key));
   }
   const [laptop, dashboard, desk, batch] = calls;
+  await first.send("PUT", "/api/v1/limits/batch-daily", { calls: 5, per: "day", key: "nightly-batch" });
 
   const folder = mkdtempSync(join(first.folder, "calls-"));
   const waiting = Array.from({ length: WAITING_CALLS }, (_, index) => dashboard("reports__wait_and_read", { folder, name: `${index}` }).catch(String));
