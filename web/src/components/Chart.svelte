@@ -57,7 +57,7 @@
       for (const { at, text } of marks.filter(({ at }) => at >= range[0])) {
         const x = plot.valToPos(Math.min(at, range[1]), "x", true);
         ctx.fillRect(x, bbox.top, devicePixelRatio, bbox.height);
-        const end = Math.max(x, Math.min(textPx, ctx.measureText(text).width));
+        const end = Math.max(x, bbox.left + Math.min(textPx, ctx.measureText(text).width));
         if (end > freeUntil) continue;
         ctx.fillText(text, end, bbox.top - 2, textPx);
         freeUntil = end - textPx;

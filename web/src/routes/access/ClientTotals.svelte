@@ -20,6 +20,11 @@
 <Loaded resource={history}>
   {#snippet children(data)}
     <CallCharts history={data} />
-    {#if data.errors.length > 0}<section class="panel" aria-label="Causes"><CallGroups history={data} by="errors" within={{ client: wanted, period: param("period") || "24h" }} rowsMax={10} /></section>{/if}
+    {#if data.errors.length > 0}
+      <section class="panel" aria-label="Causes">
+        <div class="panel-head"><h2>Causes</h2>{#if data.errors.some(({ server }) => !server)}<p class="text-muted text-xs">Requests without a server are counted here, but are not among the latest calls.</p>{/if}</div>
+        <CallGroups history={data} by="errors" within={{ client: wanted, period: param("period") || "24h" }} rowsMax={10} />
+      </section>
+    {/if}
   {/snippet}
 </Loaded>

@@ -29,22 +29,23 @@
         <th scope="col" class="num">Used</th>
         <th scope="col" class="num">Left</th>
         <th scope="col" class="num">Renews</th>
+        {#if session.may("admin")}<th scope="col"><span class="sr-only">Actions</span></th>{/if}
       </tr>
     </thead>
     <tbody>
       {#each usedUpFirst as limit (`${limit.name}/${limit.key}`)}
         {@const href = `#/access/limits?show=${encodeURIComponent(limit.name)}`}
         <tr>
-          <td class="min-w-32 break-words">
+          <td class="min-w-24 wrap-anywhere">
             {#if session.readsRecords}<a class="link font-medium" {href}>{limit.name}</a>{:else}<span class="font-medium">{limit.name}</span>{/if}
             {#if limit.left === 0}<StatusBadge status="used_up" />{/if}
-            {#if session.may("admin")}<a class="btn btn-small ml-2" href="{href}&edit=true" aria-label="Edit {limit.name}">Edit</a>{/if}
             <span class="text-muted block text-xs">{limitText(limit.definition)}{limit.shared ? ", shared with other users" : ""}</span>
             <span class="text-muted block text-xs">{conditionsText({ ...limit.definition, key: limit.key })}</span>
           </td>
           <td class="num">{amountText(limit.used)}</td>
           <td class={["num", limit.left === 0 && "text-bad font-medium"]}>{amountText(limit.left)}</td>
           <td class="num text-muted whitespace-nowrap" title={limit.renews_at && moment(limit.renews_at)}>{limit.renews_at ? ahead(limit.renews_at, now()) : "–"}</td>
+          {#if session.may("admin")}<td class="w-0"><a class="btn btn-small" href="{href}&edit=true" aria-label="Edit {limit.name}">Edit</a></td>{/if}
         </tr>
       {/each}
     </tbody>

@@ -51,7 +51,7 @@
 
 <section class="panel" aria-label="Who may use what" aria-busy={matrix.loading}>
   <div class="panel-head">
-    <h2>{caller === undefined ? "Who may use what" : `What ${caller} may use`}</h2>
+    <h2>{caller === undefined ? "Who may use what" : `What ${caller.replace(/^(user|key):/, "")} may use`}</h2>
     {#if caller === undefined}
       <p class="text-muted text-xs">Each column is a user who is in this group only. Rules for single users, keys and roles can add exceptions.</p>
     {:else if !of}
@@ -83,7 +83,7 @@
     {/if}
     <Table label="Rights" caption="Permitted calls by server and caller">
       <thead>
-        <tr><th scope="col">Server</th>{#each columns as column (column.caller)}<th scope="col">{#if caller && !of && session.readsRecords}<a class="link" href={clientHref(column.caller)}>{column.caller}</a>{:else}{nameOf(column.caller)}{/if}</th>{/each}{#if caller}<th scope="col">Rules</th>{/if}</tr>
+        <tr><th scope="col">Server</th>{#each columns as column (column.caller)}<th scope="col">{#if caller && !of && session.readsRecords}<a class="link" href={clientHref(column.caller)}>{column.caller}</a>{:else}{of ? "Permitted calls" : nameOf(column.caller)}{/if}</th>{/each}{#if caller}<th scope="col">Rules</th>{/if}</tr>
       </thead>
       <tbody>
         {#each rows as { name, index } (name)}

@@ -120,7 +120,7 @@
 </script>
 
 <div class="mb-4 flex flex-wrap items-center gap-3">
-  <QuerySearch label="Search servers" class="w-full sm:w-72" />
+  <QuerySearch label="Search servers" class="max-sm:min-w-0 max-sm:flex-1 sm:w-72" />
   <div role="group" aria-label="Filter by status" class="scroll-x order-last flex w-full gap-1 lg:order-none lg:w-auto">
     <button type="button" class={["btn btn-small h-9", filter === null && "bg-accent-soft border-accent"]} aria-pressed={filter === null} onclick={() => setParams({ status: "" })}>
       All {#if counts}<span class="text-muted tabular-nums">{count(counts.total)}</span>{/if}
@@ -181,7 +181,7 @@
             </td>
             <td class="hidden text-xs whitespace-nowrap xl:table-cell">{protocolOf(server.era)}</td>
             <td class="num hidden sm:table-cell">{count(server.tools_count)}</td>
-            {#if calls}<td class="num hidden sm:table-cell">{count(group?.calls ?? 0)}</td><td class={["num hidden sm:table-cell", missed > 0 && "text-bad font-semibold"]}>{count(missed)}</td>{/if}
+            {#if calls}<td class="num hidden sm:table-cell">{count(group?.calls ?? 0)}</td><td class={["num hidden sm:table-cell", missed > 0 && ["font-semibold", group?.failed ? "text-bad" : "text-warn"]]}>{count(missed)}</td>{/if}
             <td class="num hidden md:table-cell">{duration(server.latency_ms)}</td>
             <td class="num text-muted hidden whitespace-nowrap md:table-cell">{ago(server.last_active, now())}</td>
             <td class="w-10">

@@ -83,7 +83,7 @@
   </div>
 {/if}
 <div class="flex flex-wrap items-center gap-x-3 gap-y-2">
-  <p class="text-muted flex-1 basis-72 px-1 text-sm leading-relaxed empty:basis-0">{descriptionOf(server)}</p>
+  <p class="text-muted flex-1 basis-72 px-1 text-sm leading-relaxed empty:hidden">{descriptionOf(server)}</p>
   <span class="eyebrow">Address for clients</span><CopyBox text={session.addressOf(`/mcp/servers/${server.name}`)} label="Copy address" />
 </div>
 {#if session.may("operator")}

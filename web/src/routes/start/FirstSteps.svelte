@@ -32,7 +32,7 @@
 {#if steps.data?.some(({ isDone }) => !isDone)}
   <section class="panel" aria-label="First steps">
     <div class="panel-head"><h2>First steps</h2><button type="button" class="btn btn-quiet btn-small ml-auto" onclick={hide}>Hide</button></div>
-    <ol class="flex flex-wrap gap-x-8 px-4 py-2 text-sm">
+    <ol class="grid grid-cols-2 gap-x-8 sm:flex sm:flex-wrap px-4 py-2 text-sm">
       {#each steps.data as { text, href, isDone } (text)}
         <li class="flex items-center gap-2 py-1">
           {#if isDone}<CircleCheck class="text-ok size-4" role="img" aria-label="done" />{:else}<Circle class="text-faint size-4" aria-hidden="true" />{/if}

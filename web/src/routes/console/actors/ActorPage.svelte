@@ -126,7 +126,7 @@
       </div>
     {/if}
 
-    <dl class="grid grid-cols-2 gap-3 sm:grid-cols-[repeat(auto-fit,minmax(9rem,1fr))]">
+    <dl class={["grid grid-cols-2 gap-3", tiles.length % 4 === 0 ? "md:grid-cols-4" : "md:grid-cols-5"]}>
       {#each tiles as tile (tile.name)}
         <div class="panel px-3 py-2.5"><dt class="eyebrow">{tile.name}</dt><dd class={["mt-0.5 text-lg font-semibold tabular-nums", tile.bad && "text-warn"]}>{tile.value}</dd></div>
       {/each}

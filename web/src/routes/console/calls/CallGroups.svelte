@@ -21,7 +21,7 @@
   let { history, by, within, rowsMax = Infinity }: { history: CallHistory; by: Grouping; within?: Query; rowsMax?: number } = $props();
 
   function textOf({ server, name }: CallGroup): string {
-    return `${server && `${nameText(server, "server")} · `}${nameText(name, HEADINGS[by].toLowerCase())}`;
+    return `${server && !within?.server ? `${nameText(server, "server")} · ` : ""}${nameText(name, HEADINGS[by].toLowerCase())}`;
   }
   /** No condition finds the calls of a name that stands for others, and requests without a server have no records. */
   function callsOf({ server, name, failed, refused }: CallGroup): string | undefined {
@@ -40,7 +40,7 @@
     <thead>
       <tr>
         <th scope="col">{HEADINGS[by]}</th><th scope="col" class="num">Calls</th><th scope="col" class="num">Without result</th><th scope="col" class="num max-md:hidden">Refused</th>
-        <th scope="col" class="num max-md:hidden">Median</th><th scope="col" class="num">p95</th><th scope="col" class="w-36 max-md:hidden">Trend</th>
+        <th scope="col" class="num max-md:hidden">Median</th><th scope="col" class="num">p95</th><th scope="col" class="num w-36 max-md:hidden">Trend</th>
       </tr>
     </thead>
     <tbody>

@@ -68,7 +68,7 @@
 </script>
 
 <div class="panel-head">
-  <h2 class="mr-auto">{failingSince ? "Latest calls without result" : conditions ? "Latest calls" : "Calls, newest first"}</h2>
+  <h2 class={["mr-auto", !conditions && "max-sm:w-full"]}>{failingSince ? "Latest calls without result" : conditions ? "Latest calls" : "Calls, newest first"}</h2>
   {#if conditions}
     <a class="link text-xs" href={callsHref({ ...conditions, period: "7d" })}>All calls</a>
   {:else}

@@ -40,7 +40,7 @@
     <header class="flex flex-wrap items-center gap-x-3 gap-y-2">
       <h2 class="text-base wrap-anywhere">{serverText} · {tool ?? call.method} · {call.principal}</h2>
       <StatusBadge status={statusOf(call)} />
-      <div class="ml-auto flex flex-wrap gap-2">
+      <div class="flex flex-wrap gap-2 sm:ml-auto">
         <a class="btn" href="#{callsAddress({ server, tool, period: '7d' })}">Similar calls</a>
         {#if page && session.may("operator")}<a class="btn" href="{page}/log">Server log</a>{/if}
         {#if page && tool && call.method === "tools/call"}

@@ -100,7 +100,7 @@
       <h2 class="text-base wrap-anywhere">{isOfCall ? "Trace" : (layout.rows[0]?.span.message ?? "Trace")}</h2>
       {#if !isOfCall}<StatusBadge status={outcome} />{/if}
       <span class="text-muted text-sm tabular-nums">{micros(trace.data.duration_us)} · {plural(layout.rows.length, "step")}</span>
-      <span class="text-muted ml-auto flex flex-wrap items-center gap-1 text-xs">{moment(trace.data.started_at)} · <code class="font-mono">{id}</code><Copy text={id} label="Copy correlation ID" /></span>
+      <span class="text-muted flex flex-wrap sm:ml-auto items-center gap-1 text-xs">{isOfCall ? "" : `${moment(trace.data.started_at)} · `}<code class="font-mono">{id}</code><Copy text={id} label="Copy correlation ID" /></span>
     </header>
     {@render recorded()}
     <Unanswered nodes={trace.data.unanswered} what="steps" />
@@ -108,17 +108,17 @@
 
     <section class="panel" aria-label="Waterfall">
       <div class="scroll-x" {@attach scrollable("Waterfall")}>
-        <div class="min-w-[44rem]">
-          <div class="border-line text-faint grid grid-cols-[minmax(16rem,34%)_1fr] border-b text-xs">
+        <div class="sm:min-w-[44rem]">
+          <div class="border-line text-faint grid sm:grid-cols-[minmax(16rem,34%)_1fr] border-b text-xs">
             <div class="flex items-center justify-between px-4 py-2 font-semibold"><span>Actor · message</span><span>waiting + handling time</span></div>
-            <div class="relative mr-4 h-8 tabular-nums" aria-hidden="true">
+            <div class="relative mr-4 h-8 max-sm:ml-4 tabular-nums" aria-hidden="true">
               {#each marks as mark (mark)}<span class="border-line absolute inset-y-0 overflow-hidden border-l pt-2 pl-1 whitespace-nowrap" style:right="0" style:left={left(mark, layout.totalUs)}>{micros(mark)}</span>{/each}
             </div>
           </div>
           <ol>
             {#each rows as row (row.span.span)}
               {@const tone = row.failed ? "bad" : toneOf(row.span.outcome.kind === "done" ? "busy" : row.span.outcome.kind)}
-              <li class={["grid grid-cols-[minmax(16rem,34%)_1fr] text-xs", chosen === row.span.span ? "bg-accent-soft" : "hover:bg-raised"]}>
+              <li class={["grid sm:grid-cols-[minmax(16rem,34%)_1fr] text-xs", chosen === row.span.span ? "bg-accent-soft" : "hover:bg-raised"]}>
                 <div class="flex min-w-0 items-center gap-1 py-1 pr-3" style:padding-left="{8 + row.depth * 14}px">
                   {#if row.descendants > 0}
                     <button type="button" class="btn btn-quiet h-5 w-5 shrink-0 px-0" aria-expanded={!folded.has(row.span.span)} aria-label="Child steps of {row.span.message}" onclick={() => fold(row.span.span)}>
@@ -131,7 +131,7 @@
                   </button>
                   <span class={["shrink-0 tabular-nums", chosen === row.span.span ? "text-ink" : "text-muted"]}>{row.waitedUs > 0 ? `${micros(row.waitedUs)} + ` : ""}{micros(row.handledUs)}</span>
                 </div>
-                <div class="relative mr-4 py-1" aria-hidden="true">
+                <div class="relative mr-4 py-1 max-sm:ml-4 max-sm:h-5" aria-hidden="true">
                   {#each marks as mark (mark)}<span class="border-line/70 absolute inset-y-0 border-l" style:left={left(mark, layout.totalUs)}></span>{/each}
                   <span
                     class="absolute top-1/2 h-1 -translate-y-1/2 rounded-l"
