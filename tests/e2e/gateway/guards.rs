@@ -481,7 +481,7 @@ async fn a_change_right_after_the_guard_was_set_is_held() {
     let call = "/api/v1/servers/crm/tools/find/call";
     let called = node.api.post(call, &json!({ "arguments": {} })).await;
     called.problem(409, "T4212");
-    assert_refused_because(&node, "held the tool").await;
+    assert_refused_because(node, "held the tool").await;
     eventually("the warning", WITHIN, async || {
         let shown = node.cli(&["status"]).await.ok();
         shown.contains("1 tool is hidden").then_some(())

@@ -76,6 +76,8 @@ async fn the_page_has_every_metric() {
         .post("/api/v1/servers/troupe/tools/current_time/call", "{}")
         .await;
     assert_eq!(called.status, StatusCode::OK, "{}", called.text);
+    let refused = second.post("/api/v1/servers/nowhere/tools/echo/call", "{}").await;
+    assert_eq!(refused.status, StatusCode::NOT_FOUND, "{}", refused.text);
 
     let mut families = with_series(&second).await;
     families.sort_by_key(|family| family.name);

@@ -105,6 +105,23 @@ async fn wait_warning(node: &Node, code: &str, subject: &str, client: Option<&st
     .await;
 }
 
+/// An offline server has one warning, which gives the reason why its calls fail.
+async fn wait_failing(node: &Node, name: &str) {
+    eventually(&format!("the warning of {name}"), WITHIN, async || {
+        let overview = node.api.get("/api/v1/overview").await.ok();
+        let server = items(&overview["servers"]).find(|server| server["name"] == name)?;
+        let code = if server["status"] == "offline" {
+            "servers_offline"
+        } else {
+            "calls_failing"
+        };
+        let has_warning =
+            items(&overview["warnings"]).any(|warning| warning["code"] == code && warning["subject"] == name);
+        (has_warning && server["is_failing"] == true).then_some(())
+    })
+    .await;
+}
+
 async fn provoke(node: &Node, api: &Api, case: &Case) {
     let code = case.cause.map(|code| code.to_string());
     let says = case.says.or(code.as_deref()).expect("a text or a code");
@@ -129,7 +146,7 @@ async fn provoke(node: &Node, api: &Api, case: &Case) {
     )
     .await;
     match case.warns {
-        Warns::OfServer(server) => wait_warning(node, "calls_failing", server, None).await,
+        Warns::OfServer(server) => wait_failing(node, server).await,
         Warns::OfClient => wait_warning(node, "callers_refused", error, Some(case.client)).await,
         Warns::Never => {}
     }
