@@ -13,6 +13,10 @@ servers: Array<string>,
  * One row for each caller.
  */
 rows: Array<AccessRow>, 
+/**
+ * For each row and server: up to five rules that apply to the caller, deny rules first. If allow rules for other callers
+ * close the server, these come last.
+ */
 rules: Array<Array<Array<string>>>, 
 /**
  * Parts that are missing.

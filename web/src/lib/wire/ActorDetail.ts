@@ -46,4 +46,7 @@ children: Array<string>,
  * The messages in the mailbox, oldest first; at most 50.
  */
 waiting_messages: Array<WaitingMessage>, 
+/**
+ * What stops and what continues while the actor is suspended, in sentences.
+ */
 when_suspended?: string, };

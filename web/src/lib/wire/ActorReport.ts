@@ -2,11 +2,11 @@
 import type { ActorId } from "./ActorId";
 import type { ActorStatus } from "./ActorStatus";
 import type { ActorWork } from "./ActorWork";
-import type { ServerTrouble } from "./ServerTrouble";
 import type { CurrentMessage } from "./CurrentMessage";
 import type { ExitReason } from "./ExitReason";
 import type { LastError } from "./LastError";
 import type { Latency } from "./Latency";
+import type { ServerTrouble } from "./ServerTrouble";
 
 /**
  * The status and metrics of an actor. They are also available while the actor is busy, and after it has stopped.
@@ -104,6 +104,15 @@ calls_failed: number,
  * Messages and calls per second, lately.
  */
 per_second: number, 
+/**
+ * The work for callers that the actor does or supervises. Absent for internal actors, and in live updates.
+ */
 work?: ActorWork, 
+/**
+ * Name of the server to which the actor connects. Absent in live updates.
+ */
 server?: string, 
+/**
+ * What is wrong with that server, unless the actor has stopped.
+ */
 server_trouble?: ServerTrouble, };

@@ -7,11 +7,12 @@ import type { ActorReport } from "./ActorReport";
  */
 export type ActorSummary = { 
 /**
- * The running actors that match, by node and kind.
+ * The running actors that match, by node and kind: the work for callers first, then the most numerous.
  */
 kinds: Array<ActorKindTotals>, 
 /**
- * At most 50 of the actors that match: those with problems first, then the busiest.
+ * At most 50 of the actors that match: those of troubled servers, other problems, the work for callers, the busiest.
+ * With `parent`, these are in the order of the tree.
  */
 actors: Array<ActorReport>, 
 /**

@@ -2,4 +2,23 @@
 import type { CallRecord } from "./CallRecord";
 import type { Decider } from "./Decider";
 
-export type CallExplanation = { record: CallRecord, sentence: string, decider?: Decider, node_name: string, };
+/**
+ * A recorded call, and why it ended as it did.
+ */
+export type CallExplanation = { 
+/**
+ * The record. Operators get it without users, arguments, rules and addresses of resources.
+ */
+record: CallRecord, 
+/**
+ * What decided the call, in words.
+ */
+sentence: string, 
+/**
+ * The object that decided, unless it has been removed. Only for administrators and auditors.
+ */
+decider?: Decider, 
+/**
+ * Name of the node that received the call, or its ID if it has left the cluster.
+ */
+node_name: string, };

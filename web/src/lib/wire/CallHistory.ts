@@ -4,7 +4,7 @@ import type { CallStep } from "./CallStep";
 import type { CallTotals } from "./CallTotals";
 
 /**
- * The calls of all nodes in a period. Groups with the most failed calls come first, then the slowest.
+ * The calls of all nodes in a period. Groups with the most calls without a result come first, then the slowest.
  */
 export type CallHistory = { 
 /**

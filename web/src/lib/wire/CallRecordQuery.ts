@@ -7,7 +7,7 @@ import type { CallRecordOutcome } from "./CallRecordOutcome";
 export type CallRecordQuery = { 
 /**
  * Only calls of this user, API key or account; `*` stands for any characters. `user:NAME` finds only a user, and
- * `key:NAME` only a key without a user.
+ * `key:NAME` only a key or account.
  */
 caller?: string, 
 /**

@@ -2,4 +2,47 @@
 import type { KeyInfo } from "./KeyInfo";
 import type { RevokedKey } from "./RevokedKey";
 
-export type ClientSummary = { name: string, description: string, calls_filter: string, counted_as: Array<string>, caller: string | null, user: string | null, key: string | null, keys: Array<KeyInfo>, revoked_keys: Array<RevokedKey>, namesakes: Array<string>, };
+/**
+ * A user with all keys and accounts, or a client without a user.
+ */
+export type ClientSummary = { 
+/**
+ * Name of the user, or of the client without a user.
+ */
+name: string, 
+/**
+ * Who this is, in sentences.
+ */
+description: string, 
+/**
+ * The value of `client` in the call history, and of `caller` in the call records, that finds the calls.
+ */
+calls_filter: string, 
+/**
+ * Names under which the call history and warnings count the calls.
+ */
+counted_as: Array<string>, 
+/**
+ * The caller whose rights and limits apply: the requested key, or else the user. Absent if neither exists.
+ */
+caller: string | null, 
+/**
+ * Name of the user, if the user exists.
+ */
+user: string | null, 
+/**
+ * Name of the requested key, which may be revoked.
+ */
+key: string | null, 
+/**
+ * API keys and connected clients, also expired ones.
+ */
+keys: Array<KeyInfo>, 
+/**
+ * Recently revoked keys.
+ */
+revoked_keys: Array<RevokedKey>, 
+/**
+ * Other clients that have or had one of these names. The call history counts by name, and cannot tell them apart.
+ */
+namesakes: Array<string>, };

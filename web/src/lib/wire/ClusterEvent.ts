@@ -31,6 +31,10 @@ subject: string,
  * The event in sentences.
  */
 text: string, 
+/**
+ * What a change added or changed, such as `server/shop`, `virtual/desk`, `limit/few` or `guard/cards`. An access rule
+ * is `access/` and its name, if it has one. Only administrators and auditors get limits, guards and rules.
+ */
 object?: string, 
 /**
  * The report of a failover.
