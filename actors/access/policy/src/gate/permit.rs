@@ -133,6 +133,8 @@ impl CallPermit {
         };
         record.end(match reply {
             Ok(reply) if is_server_error(reply) => CallOutcome::ServerError,
+            // Every result of MCP is an object.
+            Ok(RawReply::Result(result)) if !result.get().starts_with('{') => CallOutcome::ServerError,
             Ok(_) => CallOutcome::Succeeded,
             Err(UpstreamError::Withheld { code, .. }) => CallOutcome::Refused(*code),
             Err(error) => CallOutcome::Failed(error.code()),

@@ -72,7 +72,8 @@ fn a_call_passes_rules_and_limits_and_is_recorded_however_it_ends() {
     };
     let first = enter(r#"{"name":"get"}"#).unwrap();
     assert!(matches!(enter(r#"{"name":"get"}"#), Err(CallRefused::Limited(_))));
-    first.finish(&Ok(RawReply::Result(RawValue::NULL.to_owned())));
+    let result = RawValue::from_string("{}".to_owned()).unwrap();
+    first.finish(&Ok(RawReply::Result(result)));
     drop(enter(r#"{"name":"get"}"#).unwrap());
     assert!(matches!(
         enter(r#"{"name":"delete"}"#),
