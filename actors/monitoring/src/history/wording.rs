@@ -56,7 +56,13 @@ pub fn warnings(troubles: &Troubles, shows_messages: bool) -> Vec<Found> {
     warnings.extend(slow_tools);
     for (cause, mut group) in by_cause {
         group.sort_by_key(|(_, refused)| Reverse(refused.refused));
-        warnings.push(of_refused(&Subject::new(Kind::Refused, cause, ""), &group));
+        // A dismissal also covers the clients that the warning no longer names.
+        let subjects = subjects_of(&group);
+        if group.iter().any(|(_, refused)| !refused.has_recovered) {
+            group.retain(|(_, refused)| !refused.has_recovered);
+        }
+        let attention = of_refused(&Subject::new(Kind::Refused, cause, ""), &group);
+        warnings.push(Found { attention, subjects });
     }
     warnings
 }
@@ -169,7 +175,7 @@ fn of_slow(tool: &Subject, slow: &Slow) -> Found {
 }
 
 /// The most refused client comes first.
-fn of_refused(cause: &Subject, group: &Group<'_, Refused>) -> Found {
+fn of_refused(cause: &Subject, group: &Group<'_, Refused>) -> Attention {
     let clients = || group.iter().map(|(client, _)| client.name.as_str());
     let refusals = || group.iter().map(|(_, refused)| *refused);
     let names = clients().map(|client| match client {
@@ -190,14 +196,12 @@ fn of_refused(cause: &Subject, group: &Group<'_, Refused>) -> Found {
         cause.scope,
         last_of(refusals().map(|refused| &refused.last)),
     );
-    let attention = Attention {
+    Attention {
         clients: clients().take(NAMES_MAX).map(str::to_owned).collect(),
         cause: Some(cause.scope.clone()),
         since: refusals().map(|refused| refused.since_us).min().map(time),
         ..attention(code, Severity::Warning, cause, text)
-    };
-    let subjects = subjects_of(group);
-    Found { attention, subjects }
+    }
 }
 
 fn subjects_of<T>(group: &Group<'_, T>) -> Vec<Subject> {

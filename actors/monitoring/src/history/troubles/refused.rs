@@ -10,6 +10,8 @@ use super::{BAD_CALLS_MIN, DAY_US, Judge, MINUTE_US, State, Trouble};
 use crate::history::trail::{Calls, Subject, has_share, total};
 
 const REFUSED_PERCENT_MIN: u64 = 50;
+/// A client with fewer served requests in a row may still be refused for some of its tools.
+const RECOVERED_REQUESTS_MIN: usize = 5;
 
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct Refused {
@@ -19,17 +21,27 @@ pub struct Refused {
     pub refused: u64,
     /// The last of those.
     pub last: Calls,
+    /// Whether the client's latest requests were all served. The trail tells this, so it is not stored.
+    #[serde(skip)]
+    pub has_recovered: bool,
 }
 
 impl Judge<'_> {
     pub(super) fn of_client(&self, client: &Subject, before: &Trouble) -> Trouble {
-        match self.refusals(client, before) {
+        let mut trouble = match self.refusals(client, before) {
             Some(refused) if self.now_us - refused.last.at_us < DAY_US => {
                 before.with(State::Refused(refused))
             }
             _ if self.now_us - before.last_us() < DAY_US => before.clone(),
             _ => before.with(State::Calm),
+        };
+        if let State::Refused(refused) = &mut trouble.state {
+            let trail = self.trails.of(client);
+            let served = trail.iter().rev().take_while(|call| !call.is_bad());
+            let since = served.filter(|call| call.at_us > refused.last.at_us);
+            refused.has_recovered = since.count() >= RECOVERED_REQUESTS_MIN;
         }
+        trouble
     }
 
     /// Those that deserve a warning.
@@ -57,6 +69,7 @@ impl Judge<'_> {
             requests: total(requests),
             refused: total(&with_cause(requests)),
             last: refusals.last()?.clone(),
+            has_recovered: false,
         })
     }
 }

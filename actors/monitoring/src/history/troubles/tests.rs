@@ -448,6 +448,15 @@ fn refused_callers_are_grouped_by_cause_until_a_quiet_day() {
 }
 
 #[test]
+fn a_recovered_client_is_not_named_with_others() {
+    let (mut cluster, code) = (Cluster::new(), Code::AccessDenied);
+    assert_eq!(cluster.requests("den", 0, 7, code).count(), 1);
+    assert_eq!(cluster.wait(1).requests("den", 25, 0, code).count(), 1);
+    assert_eq!(cluster.requests("eve", 0, 6, code).warnings()[0].clients, ["eve"]);
+    assert_eq!(cluster.dismiss().count(), 0);
+}
+
+#[test]
 fn a_rare_client_is_noticed_and_a_busy_one_may_meet_a_limit() {
     let mut cluster = Cluster::new();
     for _ in 0..5 {
