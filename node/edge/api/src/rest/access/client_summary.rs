@@ -41,7 +41,8 @@ async fn show_client_summary(
         OTHER => "Clients for whose names the call history had no room.",
         "anonymous" => "Callers without a key.",
         _ if !reads_users => {
-            "Only administrators and auditors see the user, keys, rights and limits of a client."
+            "Only administrators and auditors see the user, keys, rights and limits of a client. \
+             For other roles, a user's name does not find the calls and warnings of that user's keys: use the name of a key."
         }
         _ if name.starts_with("oauth:") => "An account of an identity provider. No user has its name.",
         _ => "No user or key has this name. The calls of removed users and keys remain for a while.",
