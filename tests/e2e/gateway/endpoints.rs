@@ -507,6 +507,11 @@ async fn calls_end_only_when_their_client_cancels_or_a_modern_one_disconnects() 
     })
     .await;
     assert_eq!(record["outcome"], "answered", "{record}");
+    eventually("the call without a result", Duration::from_secs(60), async || {
+        let history = node.api.get("/api/v1/call-history?server=shop").await.ok();
+        (history["total"]["cancelled"] == 1).then_some(())
+    })
+    .await;
 }
 
 #[tokio::test]

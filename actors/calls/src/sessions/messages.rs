@@ -13,6 +13,7 @@ use serde_json::Value;
 use tokio::time::Instant;
 use troupe_cluster::ClusterHandle;
 use troupe_connections::upstream::CallerId;
+use troupe_policy::early;
 use troupe_protocol::error::{Code, Coded};
 use troupe_runtime::{AskError, Deadline, Mailbox, Reply};
 use troupe_store::ReplicatedTree;
@@ -265,7 +266,7 @@ impl Drop for Unhurried {
         if let Some(call) = self.call.take().filter(|_| !std::thread::panicking()) {
             // If the table cannot take it, the call ends here, as it would with the node.
             let _ = self.mailbox.tell(SessionMessage::Finish(Box::pin(async {
-                let _nobody_waits = call.await;
+                let _nobody_waits = early::without_caller(call).await;
             })));
         }
     }

@@ -5,7 +5,7 @@ use std::hash::BuildHasher;
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
-use troupe_policy::{CallEnd, FinishedCall, OTHER};
+use troupe_policy::{CallEnd, FinishedCall, OTHER, early};
 use troupe_protocol::call_fault::{Fault, fault};
 use troupe_protocol::call_record::CallRecordOutcome;
 use troupe_protocol::error::Code;
@@ -142,7 +142,7 @@ impl Counts {
             client: call.principal.as_str(),
             server: call.server.as_str(),
             tool: tool.unwrap_or_default(),
-            outcome: call.outcome,
+            outcome: early::for_caller(call.outcome),
         };
         self.add(&ending, call.error.as_deref(), call.duration);
     }

@@ -24,6 +24,7 @@ const CLIENTS_MAX: usize = 10_000;
 
 tokio::task_local! {
     static REQUEST: Request;
+    static WITHOUT_CALLER: ();
 }
 
 #[derive(Default)]
@@ -35,6 +36,19 @@ struct Request {
 /// Runs the handling of one request.
 pub fn as_one_request<F: Future>(future: F) -> impl Future<Output = F::Output> + use<F> {
     REQUEST.scope(Request::default(), future)
+}
+
+/// Runs the rest of a call whose caller has left without cancelling it.
+pub fn without_caller<F: Future>(future: F) -> impl Future<Output = F::Output> + use<F> {
+    WITHOUT_CALLER.scope((), future)
+}
+
+/// The outcome for the caller, which health is about. The call's record says what the server did.
+pub fn for_caller(outcome: CallOutcome) -> CallOutcome {
+    if outcome == CallOutcome::Succeeded && WITHOUT_CALLER.try_with(|()| ()).is_ok() {
+        return CallOutcome::Abandoned;
+    }
+    outcome
 }
 
 /// Whether a failure of the current request is counted already, or will be.

@@ -128,7 +128,7 @@ impl CallMeter {
     /// Counts a call that has ended, or was refused.
     pub fn count(&self, call: &FinishedCall) {
         let (outcome, _) = call.outcome.in_record();
-        self.count_cause(call.outcome);
+        self.count_cause(early::for_caller(call.outcome));
         // Addresses of resources may hold secrets and are not bounded.
         let tool = call.name.as_deref().filter(|_| call.method == method::TOOLS_CALL);
         let tools_left = match outcome {
