@@ -167,6 +167,19 @@ impl CallRecordsHandle {
         }
     }
 
+    /// Removes the files that are past their retention. Otherwise only a new record does so.
+    ///
+    /// # Errors
+    /// When the disk fails.
+    pub async fn sweep(&self) -> Result<(), CallRecordError> {
+        let (segments, now_ms) = (
+            Arc::clone(&self.context.segments),
+            jiff::Timestamp::now().as_millisecond(),
+        );
+        let pruned = tokio::task::spawn_blocking(move || segments.lock().prune(now_ms)).await;
+        Ok(pruned.map_err(std::io::Error::other)??)
+    }
+
     /// Counts the calls that have an unknown outcome because this run of a node failed.
     ///
     /// # Errors

@@ -17,6 +17,8 @@ pub(super) const FOLDER: &str = "call_records";
 const EXTENSION: &str = "jsonl";
 /// A file that is larger is not added to. Small enough that retention is exact to a few per cent.
 const SEGMENT_BYTES_MAX: u64 = 4 * 1024 * 1024;
+/// Nor is an older one: its first record stays as long as its last.
+const SEGMENT_SPAN_MS_MAX: i64 = 6 * 3_600_000;
 const SEGMENTS_MIN: u64 = 16;
 const PRIVATE_MODE: u32 = 0o600;
 
@@ -75,9 +77,12 @@ impl Segments {
     pub fn append(&mut self, node: NodeId, first: CallRecordId, lines: &[u8]) -> io::Result<()> {
         let segment_bytes_max = SEGMENT_BYTES_MAX.min(self.retention.bytes_max / SEGMENTS_MIN);
         let is_full = |segment: &Segment| {
-            self.files
-                .get(segment)
-                .is_none_or(|bytes| *bytes >= segment_bytes_max)
+            let is_old = ended_ms(first) - ended_ms(segment.first) > SEGMENT_SPAN_MS_MAX;
+            is_old
+                || self
+                    .files
+                    .get(segment)
+                    .is_none_or(|bytes| *bytes >= segment_bytes_max)
         };
         if self.open.get(&node).is_none_or(|(segment, _)| is_full(segment)) {
             let segment = Segment { first, node };
@@ -228,6 +233,21 @@ mod tests {
         assert_eq!(again.files, segments.files);
         assert_eq!(again.files.len(), 16);
         assert_eq!(again.files.keys().next().unwrap().first, id(25));
+    }
+
+    #[test]
+    fn rare_calls_do_not_keep_old_records() {
+        let data = tempfile::tempdir().unwrap();
+        let retention = Retention {
+            bytes_max: 160_000,
+            age_max: Duration::from_secs(3_600 * 24 * 10),
+        };
+        let mut segments = Segments::open(data.path(), retention).unwrap();
+        for day in 1..=40 {
+            segments.append(node(1), id(day), b"x").unwrap();
+        }
+        segments.prune((40 * DAY_MS) as i64).unwrap();
+        assert_eq!(segments.files.keys().next().unwrap().first, id(29));
     }
 
     #[test]

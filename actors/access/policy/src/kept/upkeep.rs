@@ -107,6 +107,20 @@ impl Kept {
 }
 
 impl KeptHandle {
+    /// Removes this node's files of expired results, ahead of the timer.
+    ///
+    /// # Errors
+    /// When the disk fails, or a write is not taken.
+    pub async fn sweep(&self) -> Result<(), WriteError> {
+        let context = Arc::clone(&self.context);
+        let stock = tokio::task::spawn_blocking(move || context.take_stock());
+        let stock = stock.await.unwrap_or_default();
+        match self.context.remove_expired(&stock.expired).await {
+            Err(WriteError::Conflict(_)) => Ok(()), // another node has removed the records
+            removed => removed,
+        }
+    }
+
     /// Gives up the calls that this node has sent, right before it stops: their outcome is unknown, whatever error the stop causes.
     ///
     /// # Errors

@@ -1,5 +1,6 @@
 //! What the holder of a server's homes does: renews their copy, and hands them over. And what a former holder does.
 
+use std::path::PathBuf;
 use std::time::Duration;
 
 use tokio::time::Instant;
@@ -32,6 +33,8 @@ const CLOCK_TICK: Duration = Duration::from_millis(11);
 /// Copies that fail for this long are a warning.
 const FAILING_TOLERATED: Duration = Duration::from_secs(10);
 const PROCESS_CHECK_EVERY: Duration = Duration::from_millis(10);
+/// Longer than the pause of the node's loop.
+const LOOK_BEGINS_WITHIN: Duration = Duration::from_secs(5);
 const REASON_CHARS_MAX: usize = 200;
 
 impl Shared {
@@ -66,6 +69,40 @@ impl Shared {
             written.inspect_err(|_| state.stamp = None)?;
         }
         Ok(())
+    }
+
+    /// Has the node's loop renew a copy without its pause, and waits for that.
+    pub async fn hasten_copy(&self, name: &ServerName) {
+        if self
+            .needs(name)
+            .is_none_or(|needs| self.held_files(&needs).is_none())
+        {
+            return;
+        }
+        let local = self.local(name);
+        local.folders.lock().await.next_look = None;
+        let until = Instant::now() + LOOK_BEGINS_WITHIN;
+        while Instant::now() < until && local.folders.lock().await.next_look.is_none() {
+            tokio::time::sleep(PROCESS_CHECK_EVERY).await;
+        }
+    }
+
+    /// The archives that [`tidy`](Self::tidy) is going to remove. Blocks.
+    pub fn outdated_copies(&self, name: &ServerName) -> Vec<PathBuf> {
+        let (Ok(folders), Ok((needs, placement))) = (self.folders(name), self.placed(name)) else {
+            return Vec::new();
+        };
+        let files = needs.files.as_ref().filter(|_| needs.is_carried());
+        if !placement.runs_on(self.own) && files.is_some_and(|files| self.is_handing_over(files)) {
+            return Vec::new();
+        }
+        let needed = files.and_then(|files| files.copy.as_ref());
+        folders.copies_except(needed.map(|copy| &copy.id))
+    }
+
+    /// For a server that runs elsewhere: its next node may be reading the last archive.
+    fn is_handing_over(&self, files: &FilesRecord) -> bool {
+        files.holder == self.own || files.is_restored
     }
 
     async fn copy_if_changed(
@@ -208,8 +245,7 @@ impl Shared {
         let files = needs.files.as_ref().filter(|_| needs.is_carried());
         let runs_here = placement.runs_on(self.own);
         if let Some(files) = files.filter(|_| !runs_here) {
-            // The next node may be reading the last archive.
-            if files.holder == self.own || files.is_restored {
+            if self.is_handing_over(files) {
                 return Ok(());
             }
             if !self.upstreams.processes(name).are_running() {
