@@ -84,7 +84,11 @@ fn worth_compressing() -> impl Predicate {
 async fn limit_time(State(state): State<ApiState>, request: Request, next: Next) -> Response {
     let route = request.extensions().get::<MatchedPath>();
     // These requests have timeouts of their own.
-    let unbounded = [rest::backup::RESTORE_PATH, rest::documents::UPLOAD_PATH];
+    let unbounded = [
+        rest::backup::RESTORE_PATH,
+        rest::documents::UPLOAD_PATH,
+        rest::cluster::COMPACTIONS_PATH,
+    ];
     let is_unbounded = |route: &str| {
         unbounded.contains(&route)
             || rest::servers::offers::CALL_PATHS.contains(&route)

@@ -158,6 +158,7 @@ pub const RULES: &[Rule] = &[
     rule("POST", "/api/v1/cluster/invitations", ADMIN),
     rule("GET", "/api/v1/cluster/backup", ADMIN),
     rule("GET", "/api/v1/cluster/blobs/{id}", ADMIN), // requests of other nodes, whose principal is `node`
+    rule("POST", "/api/v1/cluster/compactions", OPERATOR),
     rule("POST", "/api/v1/cluster/restore", ADMIN),
     rule("POST", "/api/v1/cluster/members/{id}/{command}", OPERATOR),
     rule("DELETE", "/api/v1/cluster/members/{id}", ADMIN),

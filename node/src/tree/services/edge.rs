@@ -9,6 +9,7 @@ use troupe_calls::suspended::{self, ParkingLimits, StateKey};
 use troupe_calls::{Gateway, GatewayLimits, SessionsHandle};
 use troupe_certificates::{AcmeParts, Challenges};
 use troupe_cluster::link::HttpStream;
+use troupe_compaction::CompactionHandle;
 use troupe_config::{Config, ConfigError};
 use troupe_connections::upstream::UpstreamsHandle;
 use troupe_edge::certificates::{self, CertificateFiles, CertificateStore};
@@ -38,7 +39,7 @@ pub(super) fn state(
     records: Records,
     servers: Servers,
     assistant: Assistant,
-    backups: BackupsHandle,
+    (backups, compaction): (BackupsHandle, CompactionHandle),
     children: &mut Children,
 ) -> Result<ApiState, StartError> {
     let ServiceDependencies {
@@ -86,6 +87,7 @@ pub(super) fn state(
         catalogs: servers.catalogs,
         setups,
         backups,
+        compaction,
         vault: records.vault,
         virtual_servers: records.virtual_servers,
         sessions,
