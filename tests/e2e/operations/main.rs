@@ -2,6 +2,7 @@
 
 mod backup;
 mod cli;
+mod compaction;
 mod data_folders;
 mod demo;
 mod disk_full;
