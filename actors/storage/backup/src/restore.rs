@@ -22,6 +22,7 @@ use troupe_store::replicated::{RecordChange, chunk_of_records, records_of_chunk}
 use troupe_store::{BlobId, BlobWriter, Blobs, Store, files};
 
 use crate::contents::{Examined, examine_with};
+use crate::encryption::{Opened, open};
 use crate::error::BackupError;
 use crate::file::{BackupReader, Header, Part};
 use crate::{Backups, in_background};
@@ -64,9 +65,9 @@ pub struct RestoreRequest {
     pub backup: File,
     /// Who restores: this principal's key stays.
     pub by: Principal,
-    /// A key that was given to open the secrets.
+    /// A key that was given to open the backup or its secrets.
     pub given_key: Option<BackupKey>,
-    /// Keys of this node that may open the secrets too.
+    /// Keys of this node that may open them too.
     pub own_keys: Vec<BackupKey>,
     /// How long it may take.
     pub within: Duration,
@@ -101,17 +102,18 @@ impl Backups {
     /// When the backup cannot be used, the given key does not open its secrets, or a write fails.
     pub async fn restore(&self, request: RestoreRequest) -> Result<RestoreSummary, BackupError> {
         let deadline = Deadline::within(request.within);
-        let (store, mut backup) = (self.store.clone(), request.backup);
+        let (store, file) = (self.store.clone(), request.backup);
+        let is_given = request.given_key.is_some();
+        let keys: Vec<BackupKey> = request.given_key.into_iter().chain(request.own_keys).collect();
         let examined = in_background(move || {
+            let mut backup = open(file, &keys)?;
             let examined = examine_with(&mut backup, |header, change| check(&store, header, change))?;
-            Ok((examined, backup))
+            Ok((examined, backup, keys))
         });
-        let (examined, backup) = examined.await?;
+        let (examined, backup, keys) = examined.await?;
         self.refuse_old_nodes(&examined.header.origin)?;
         let is_own = examined.header.origin.authority == self.authority;
-        let (examined, secrets) = self
-            .open_secrets(examined, is_own, request.given_key, request.own_keys)
-            .await?;
+        let (examined, secrets) = self.open_secrets(examined, is_own, is_given, keys).await?;
         let with_secrets = !matches!(secrets, SecretsRestore::LeftOut);
         let spared = Spared {
             trees: NEVER_RESTORED,
@@ -204,8 +206,8 @@ impl Backups {
         &self,
         examined: Examined,
         is_own: bool,
-        given: Option<BackupKey>,
-        own: Vec<BackupKey>,
+        is_given: bool,
+        keys: Vec<BackupKey>,
     ) -> Result<(Examined, SecretsRestore), BackupError> {
         if is_own {
             return Ok((examined, SecretsRestore::Unchanged));
@@ -213,8 +215,6 @@ impl Backups {
         if examined.census.vault.is_none() {
             return Ok((examined, SecretsRestore::LeftOut));
         }
-        let is_given = given.is_some();
-        let keys: Vec<BackupKey> = given.into_iter().chain(own).collect();
         let opened = in_background(move || {
             let wrapped = examined.header.vault_key.as_ref();
             let key = match &examined.census.vault {
@@ -246,9 +246,9 @@ impl Backups {
     async fn restore_files(
         &self,
         examined: &Examined,
-        backup: File,
+        backup: Opened,
         within: Duration,
-    ) -> Result<File, BackupError> {
+    ) -> Result<Opened, BackupError> {
         let files: Vec<BlobId> = examined.files.iter().cloned().collect();
         if files.is_empty() {
             return Ok(backup);
@@ -313,13 +313,13 @@ fn check(store: &Store, header: &Header, change: &RecordChange) -> Result<(), Ba
 
 /// Writes the files of a backup as blobs, and says so of each.
 fn write_files(
-    mut backup: File,
+    mut backup: Opened,
     blobs: &Blobs,
     wanted: &HashSet<BlobId>,
     written: &mpsc::Sender<BlobId>,
-) -> Result<File, BackupError> {
+) -> Result<Opened, BackupError> {
     backup.rewind()?;
-    let mut reader = BackupReader::begin(&backup)?;
+    let mut reader = BackupReader::begin(&mut backup)?;
     let mut current: Option<(BlobId, BlobWriter)> = None;
     loop {
         let part = reader.next()?;
@@ -367,7 +367,7 @@ impl Rewriting {
 
     fn run(
         &mut self,
-        backup: File,
+        backup: Opened,
         secrets: &SecretsRestore,
         available: &HashSet<BlobId>,
     ) -> Result<(), BackupError> {
