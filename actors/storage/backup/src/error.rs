@@ -41,7 +41,8 @@ pub enum BackupError {
     #[error(
         "the key or passphrase does not decrypt the secrets of this backup, so nothing was restored. Use the \
          passphrase of the backup or of the old vault (--passphrase-file), or cluster/identity.json of an \
-         old node (--key-file)"
+         old node (--key-file). After a rotation of the key, use the passphrase of the backup, or vault.keys \
+         of an old node"
     )]
     KeyWrong,
     /// The backup is encrypted, and no key is its passphrase.

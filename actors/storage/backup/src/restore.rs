@@ -118,7 +118,7 @@ impl Backups {
         let spared = Spared {
             trees: NEVER_RESTORED,
             growing_trees: &[CHAIN_TREE],
-            records: self.records_kept(&request.by, is_own),
+            records: self.records_kept(&request.by),
         };
 
         let backup = self.restore_files(&examined, backup, request.within).await?;
@@ -209,8 +209,8 @@ impl Backups {
         is_given: bool,
         keys: Vec<BackupKey>,
     ) -> Result<(Examined, SecretsRestore), BackupError> {
-        if is_own {
-            return Ok((examined, SecretsRestore::Unchanged));
+        if is_own && let Some(secrets) = self.vault.own_secrets(examined.census.vault.as_ref())? {
+            return Ok((examined, secrets));
         }
         if examined.census.vault.is_none() {
             return Ok((examined, SecretsRestore::LeftOut));
@@ -233,12 +233,10 @@ impl Backups {
         Ok((examined, secrets))
     }
 
-    /// Records that a restore keeps: the keys of the caller and the nodes, and the vault's key record.
-    fn records_kept(&self, by: &Principal, is_own: bool) -> HashSet<(String, String)> {
+    /// Records that a restore keeps: the keys of the caller and the nodes, and the vault's key record, so that no rotation is undone.
+    fn records_kept(&self, by: &Principal) -> HashSet<(String, String)> {
         let mut kept = self.access.kept_by_a_restore(by);
-        if !is_own {
-            kept.extend(vault::KEY_RECORDS.map(|(tree, key)| (tree.to_owned(), key.to_owned())));
-        }
+        kept.extend(vault::KEY_RECORDS.map(|(tree, key)| (tree.to_owned(), key.to_owned())));
         kept
     }
 
