@@ -41,7 +41,9 @@ pub use rules::{
     AccessExplanation, AccessQuestion, AccessRule, InvalidApprover, InvalidCaller, NewAccessRule,
     RuleApprover, RuleCaller, RuleEffect, RuleId, ToolAnnotation, ToolAnnotations,
 };
-pub use secret::{ClearText, SecretInfo, SecretName, SecretTemplate, TemplateError, TemplatePart};
+pub use secret::{
+    ClearText, SecretInfo, SecretName, SecretTemplate, SecretsKeyRotation, TemplateError, TemplatePart,
+};
 pub use secret_source::{
     SecretSourceInfo, SecretSourceKind, SourceReference, is_source_name, is_source_path,
 };
