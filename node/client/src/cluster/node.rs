@@ -88,7 +88,7 @@ pub enum NodeCommand {
     /// leave is not removed. If the node is down and was not drained, its audit log is lost.
     ///
     /// The node can rejoin only with an empty data folder. Its old data folder still contains the keys of the cluster:
-    /// if the machine was stolen, create a new cluster.
+    /// run `troupe secret rotate-key`, and if the machine was stolen, create a new cluster.
     Remove(RemoveArgs),
     /// In a Kubernetes pod: remove the node from the cluster if the StatefulSet was scaled down.
     ///
@@ -187,6 +187,10 @@ pub async fn run(client: &Client, command: NodeCommand, output: Output) -> Resul
                 true => format!("removed {name}; this node has stopped"),
                 false => format!("removed {name}"),
             })?;
+            output.note(&format!(
+                "The data folder of {name} still has the key of the secrets. To protect later secrets, \
+                 run on a remaining node: troupe secret rotate-key"
+            ));
             if keeps_key {
                 output.note(&format!(
                     "The administrator key of {name} stays valid. If other people can read the data folder of {name}, revoke the key: troupe key revoke admin"

@@ -297,6 +297,7 @@ pub const RULES: &[Rule] = &[
     rule("GET", "/api/v1/secrets", ADMIN),
     rule("PUT", "/api/v1/secrets/{name}", ADMIN),
     rule("DELETE", "/api/v1/secrets/{name}", ADMIN),
+    rule("POST", "/api/v1/secret-key/rotate", ADMIN),
     rule("GET", "/api/v1/secret-sources", ADMIN),
     rule("GET", "/api/v1/audit", ADMIN_OR_AUDITOR),
     rule("GET", "/api/v1/audit/verify", ADMIN_OR_AUDITOR),
