@@ -8,6 +8,7 @@ mod demo;
 mod disk_full;
 mod first_run;
 mod help;
+mod key_rotation;
 mod kills;
 mod log;
 mod missing_models;
