@@ -31,6 +31,7 @@ mod wire;
 
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Weak};
+use std::time::SystemTime;
 
 use troupe_connections::upstream::Homes;
 use troupe_protocol::api::Warning;
@@ -149,6 +150,19 @@ impl PlacementHandle {
         archive: Option<&Path>,
     ) -> Result<(), PlacementError> {
         self.0.restore_home(saved, archive).await
+    }
+
+    /// Removes the private homes of these identities from this node, and the archives with them, except those made from `spared_from`
+    /// on. Returns false while a server's only copy has such a home: its holder replaces the copy, and a later call removes it.
+    ///
+    /// # Errors
+    /// When this node's disk fails, or no majority takes a change.
+    pub async fn erase_homes(
+        &self,
+        identities: &[String],
+        spared_from: Option<SystemTime>,
+    ) -> Result<bool, PlacementError> {
+        self.0.erase_homes(identities, spared_from).await
     }
 
     /// Waits until the servers on nodes that are up have their restored files.

@@ -215,6 +215,10 @@ fn entry_of(
         _ if prefix == ACCOUNTS => owner_of_account(name),
         _ => None,
     };
+    // A restricted key owns its chats, which an erasure of its user must find.
+    if action == "key.revoke" && person.is_some() && record["scope"].is_object() {
+        changes.push(("id".to_owned(), Some(Value::from(name).to_string()), None));
+    }
     let subject = subject_of(action, name, record);
     let person = person.map(|id| {
         let name = match tree {
@@ -229,6 +233,7 @@ fn entry_of(
         subject: shortened(&subject, SUBJECT_CHARS_MAX),
         person,
         changes,
+        proof: None,
     })
 }
 

@@ -8,6 +8,8 @@ use ulid::Ulid;
 
 /// A record has the IDs from its own on, one for each entry.
 pub(super) const RECORD_ENTRIES_MAX: usize = 1_000;
+/// Shown with each entry whose texts the chain no longer protects, so that nobody can alter them unnoticed.
+const ERASED: &str = "texts changed by an erasure";
 
 /// Names a record with its content.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -26,7 +28,7 @@ pub struct ChainHead {
 }
 
 /// What differs between the entries of a record.
-#[derive(Debug, Clone, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Entry {
     pub action: String,
     pub subject: String,
@@ -35,6 +37,19 @@ pub(super) struct Entry {
     /// Field, former value and new value.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub changes: Vec<(String, Option<String>, Option<String>)>,
+    /// Present once an erasure has taken the salt out of the record.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub proof: Option<Proof>,
+}
+
+/// What an entry needs for its digest, in hexadecimal digits.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub(super) enum Proof {
+    /// The entry's own salt.
+    Salt(String),
+    /// The digest of its former texts. Without their salt, nobody can test a guess of them.
+    Erased(String),
 }
 
 /// Entries of one write.
@@ -60,18 +75,42 @@ impl ChainRecord {
         digest.update(json_of(&(&self.previous, &self.joined)));
         for (index, entry) in self.entries.iter().enumerate() {
             let person = entry.person.as_ref();
-            let mut texts = Sha256::new();
-            texts.update(Sha256::digest(json_of(&(&self.salt, index))));
-            texts.update(json_of(&(&common.principal, &common.user, &common.detail)));
-            texts.update(json_of(&(
-                &entry.subject,
-                person.map(|person| &person.name),
-                &entry.changes,
-            )));
             digest.update(json_of(&(&entry.action, person.map(|person| person.id))));
-            digest.update(texts.finalize());
+            digest.update(self.digest_of_texts(index));
         }
         hex::encode(digest.finalize())
+    }
+
+    fn salt_of(&self, index: usize) -> Vec<u8> {
+        match &self.entries[index].proof {
+            Some(Proof::Salt(salt)) => hex::decode(salt).unwrap_or_default(),
+            _ => Sha256::digest(json_of(&(&self.salt, index))).to_vec(),
+        }
+    }
+
+    fn digest_of_texts(&self, index: usize) -> Vec<u8> {
+        let (common, entry) = (&self.common, &self.entries[index]);
+        if let Some(Proof::Erased(digest)) = &entry.proof {
+            return hex::decode(digest).unwrap_or_default();
+        }
+        let name = entry.person.as_ref().map(|person| &person.name);
+        let mut texts = Sha256::new();
+        texts.update(self.salt_of(index));
+        texts.update(json_of(&(&common.principal, &common.user, &common.detail)));
+        texts.update(json_of(&(&entry.subject, name, &entry.changes)));
+        texts.finalize().to_vec()
+    }
+
+    /// Replaces an entry by one with other texts, and keeps the digest of the record. `common` must still have its former texts.
+    pub fn replace_texts(&mut self, index: usize, mut entry: Entry) {
+        for other in 0..self.entries.len() {
+            if self.entries[other].proof.is_none() {
+                self.entries[other].proof = Some(Proof::Salt(hex::encode(self.salt_of(other))));
+            }
+        }
+        self.salt.clear();
+        entry.proof = Some(Proof::Erased(hex::encode(self.digest_of_texts(index))));
+        self.entries[index] = entry;
     }
 
     /// The entries, oldest first.
@@ -79,7 +118,13 @@ impl ChainRecord {
         let common = self.common;
         self.entries.into_iter().enumerate().map(move |(index, entry)| {
             let changes = entry.changes.into_iter();
+            let mut detail = common.detail.clone();
+            if matches!(entry.proof, Some(Proof::Erased(_))) {
+                detail =
+                    Some(detail.map_or_else(|| ERASED.to_owned(), |detail| format!("{detail}; {ERASED}")));
+            }
             AuditEvent {
+                detail,
                 id: id_after(common.id, index),
                 action: entry.action,
                 subject: entry.subject,

@@ -13,6 +13,9 @@ use std::time::{Duration, UNIX_EPOCH};
 use troupe_protocol::call_record::{CallRecordId, ended_ms};
 use troupe_protocol::id::NodeId;
 
+use super::erase::erased_lines;
+use crate::erasure::Erasure;
+
 pub(super) const FOLDER: &str = "call_records";
 const EXTENSION: &str = "jsonl";
 /// A file that is larger is not added to. Small enough that retention is exact to a few per cent.
@@ -20,6 +23,7 @@ const SEGMENT_BYTES_MAX: u64 = 4 * 1024 * 1024;
 /// Nor is an older one: its first record stays as long as its last.
 const SEGMENT_SPAN_MS_MAX: i64 = 6 * 3_600_000;
 const SEGMENTS_MIN: u64 = 16;
+const ERASURES_MAX: usize = 8;
 const PRIVATE_MODE: u32 = 0o600;
 
 /// How much is kept, and for how long.
@@ -44,6 +48,8 @@ pub(super) struct Segments {
     files: BTreeMap<Segment, u64>,
     /// The files that are being added to.
     open: BTreeMap<NodeId, (Segment, File)>,
+    /// The latest erasures: the end of a call, or a copy of its record, may arrive after one.
+    erasures: Vec<Erasure>,
 }
 
 impl Segments {
@@ -70,11 +76,17 @@ impl Segments {
             retention,
             files,
             open: BTreeMap::new(),
+            erasures: Vec::new(),
         })
     }
 
     /// Adds lines of a node; the first has this id.
     pub fn append(&mut self, node: NodeId, first: CallRecordId, lines: &[u8]) -> io::Result<()> {
+        let mut erased: Option<Vec<u8>> = None;
+        for erasure in &self.erasures {
+            erased = erased_lines(erased.as_deref().unwrap_or(lines), erasure).or(erased);
+        }
+        let lines = erased.as_deref().unwrap_or(lines);
         let segment_bytes_max = SEGMENT_BYTES_MAX.min(self.retention.bytes_max / SEGMENTS_MIN);
         let is_full = |segment: &Segment| {
             let is_old = ended_ms(first) - ended_ms(segment.first) > SEGMENT_SPAN_MS_MAX;
@@ -122,6 +134,29 @@ impl Segments {
             file.set_modified(UNIX_EPOCH + Duration::from_millis(last.as_ulid().timestamp_ms()))?;
         }
         Ok(())
+    }
+
+    /// Applies an erasure to all lines from now on. Returns the files with the earlier lines.
+    pub fn begin_erasure(&mut self, erasure: &Erasure) -> Vec<Segment> {
+        self.erasures.insert(0, erasure.clone());
+        self.erasures.truncate(ERASURES_MAX);
+        self.files.keys().copied().collect()
+    }
+
+    /// Replaces the lines of a file, if `change` returns others. The file keeps its age.
+    pub fn rewrite(&mut self, segment: Segment, change: impl Fn(&[u8]) -> Option<Vec<u8>>) -> io::Result<()> {
+        let path = self.path(segment);
+        if !path.exists() {
+            return Ok(());
+        }
+        let Some(lines) = change(&fs::read(&path)?) else {
+            return Ok(());
+        };
+        let modified = fs::metadata(&path)?.modified()?;
+        self.open.retain(|_, (open, _)| *open != segment);
+        troupe_store::files::write_private(&path, &lines).map_err(io::Error::other)?;
+        self.files.insert(segment, lines.len() as u64);
+        File::open(path)?.set_modified(modified)
     }
 
     /// Removes files that are too old, and the oldest files while all together are too large.

@@ -186,7 +186,7 @@ impl Shared {
     }
 
     /// The record of a server whose homes this node holds.
-    fn held_files<'a>(&self, needs: &'a Needs) -> Option<&'a FilesRecord> {
+    pub(super) fn held_files<'a>(&self, needs: &'a Needs) -> Option<&'a FilesRecord> {
         needs
             .files
             .as_ref()

@@ -17,7 +17,7 @@ use super::archive::{self, Listing};
 use crate::error::PlacementError;
 use crate::shared::{Shared, now};
 
-const SET_ASIDE: &str = ".set-aside";
+pub(super) const SET_ASIDE: &str = ".set-aside";
 /// How long an archive stays that the record does not name: another node may be reading it, or its record may be on its way.
 const UNUSED_COPY_KEPT: Duration = Duration::from_secs(30);
 
