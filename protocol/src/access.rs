@@ -48,8 +48,8 @@ pub use secret_source::{
     SecretSourceInfo, SecretSourceKind, SourceReference, is_source_name, is_source_path,
 };
 pub use users::{
-    AccountSubject, Delegation, Group, KeyScope, LinkedAccount, NewGroup, NewLinkedAccount, NewUser, User,
-    UserId, UserInvitation, UserKind, UserPatch,
+    AccountSubject, Delegation, ErasedUser, Group, KeyScope, LinkedAccount, NewGroup, NewLinkedAccount,
+    NewUser, User, UserId, UserInvitation, UserKind, UserPatch,
 };
 pub use via::Via;
 
