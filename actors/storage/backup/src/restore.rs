@@ -43,6 +43,8 @@ const NEVER_RESTORED: &[&str] = &[
     "kept_results",
     // Their files are not in the backup.
     "set_aside",
+    // The nodes of this cluster are still at work on them. A restored user is erased only by a new request.
+    troupe_policy::erasure::TREE,
     // They tell of this cluster's nodes, and of the restore itself.
     "events",
     "event_states",

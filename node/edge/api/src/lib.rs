@@ -95,6 +95,7 @@ async fn limit_time(State(state): State<ApiState>, request: Request, next: Next)
             || rest::servers::catalogs::SLOW_PATHS.contains(&route)
             || route == rest::servers::placement::MOVE_PATH
             || route == rest::setup::PATH
+            || route == rest::personal_data::ERASURE_PATH
             || route.starts_with(MEMBERS_PATH)
     };
     if route.is_some_and(|route| is_unbounded(route.as_str())) {

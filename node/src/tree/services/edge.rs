@@ -15,7 +15,7 @@ use troupe_connections::upstream::UpstreamsHandle;
 use troupe_edge::certificates::{self, CertificateFiles, CertificateStore};
 use troupe_edge::port::{Pages, Port, actor::Edge, listener::ConnectionLimits, peers};
 use troupe_edge::{EdgeState, audited::LoggedReads, state::Handles};
-use troupe_edge_api::rest::{blobs::PeerCarrier, setup};
+use troupe_edge_api::rest::{blobs::PeerCarrier, personal_data, setup};
 use troupe_edge_api::status::{UNENCRYPTED, offer_to_history, own_warnings};
 use troupe_edge_api::{ApiContext, ApiState, LiveChannels, live};
 use troupe_edge_mcp::McpState;
@@ -171,6 +171,7 @@ pub(super) fn children(
     let mut children = vec![
         events_child(state, top.child("events"), ground.generation),
         live::child(state, top.child("live")),
+        personal_data::child(state, top.child("erasures")),
         peers,
         edge,
     ];
