@@ -10,9 +10,7 @@ use std::{
 use clap::Args;
 use http::{HeaderMap, HeaderValue};
 use serde_json::json;
-use troupe_backup::{
-    Contents, Examined, Header, Label, check_encrypted, examine, is_encrypted, open, read_header,
-};
+use troupe_backup::{Contents, Header, check_encrypted, examine, is_encrypted, open, read_header};
 use troupe_client::Target;
 use troupe_client::client::Client;
 use troupe_client::error::CliError;
@@ -21,7 +19,6 @@ use troupe_config::read_secret_file;
 use troupe_protocol::{
     access::SecretName,
     api::{BACKUP_KEY_HEADER, Restored},
-    time::Timestamp,
 };
 use troupe_secrets::vault::BackupKey;
 
@@ -101,7 +98,7 @@ async fn back_up(client: &Client, args: BackupArgs, output: Output) -> Result<Ex
     if key.is_some() && !encrypted {
         output.note("warning: only the secrets are encrypted, because the node runs an earlier release");
     }
-    let contents = header_of(&args.file, key.as_slice()).and_then(|header| header.contents);
+    let contents = header_of(&args.file).and_then(|header| header.contents);
     if let Some(contents) = &contents {
         output.note(&contents_in_words(contents));
         if contents.secrets > 0 && args.passphrase_file.is_none() {
@@ -131,22 +128,25 @@ fn verify(path: &Path, passphrase_file: Option<&Path>, output: Output) -> Result
     let file = File::open(path).map_err(|error| failed(error.to_string()))?;
     let encrypted = is_encrypted(&file);
     let key = read_key(passphrase_file.filter(|_| encrypted), None)?;
-    if encrypted && key.is_none() {
+    let contents_checked = !encrypted || key.is_some();
+    let (header, contents, incomplete_homes) = if contents_checked {
+        let examined = open(file, key.as_slice()).and_then(|mut backup| examine(&mut backup));
+        let examined = examined.map_err(|error| failed(error.to_string()))?;
+        let incomplete_homes = examined.incomplete_homes();
+        (examined.header, examined.contents, incomplete_homes)
+    } else {
         let label = check_encrypted(&file).map_err(|error| failed(error.to_string()))?;
-        return show_label(path, &label, output);
-    }
-    let examined = open(file, key.as_slice()).and_then(|mut backup| examine(&mut backup));
-    let examined = examined.map_err(|error| failed(error.to_string()))?;
-    let incomplete_homes = examined.incomplete_homes();
+        let contents = label.contents.unwrap_or_default();
+        (label, contents, Vec::new())
+    };
     if !incomplete_homes.is_empty() {
         let servers = incomplete_homes.join(", ");
         output.note(&format!(
             "warning: the home folders of these servers are missing or outdated: {servers}"
         ));
     }
-    let Examined { header, contents, .. } = examined;
     let origin = &header.origin;
-    let opens_with_passphrase = header.vault_key.is_some();
+    let opens_with_passphrase = encrypted || header.vault_key.is_some();
     let answer = json!({
         "file": path,
         "made_at": origin.made_at,
@@ -156,60 +156,31 @@ fn verify(path: &Path, passphrase_file: Option<&Path>, output: Output) -> Result
         "contents": contents,
         "opens_with_passphrase": opens_with_passphrase,
         "encrypted": encrypted,
-        "contents_checked": true,
+        "contents_checked": contents_checked,
     });
+    let state = match contents_checked && incomplete_homes.is_empty() {
+        true => "a complete",
+        false => "an undamaged",
+    };
+    let made_at = answer["made_at"].as_str().unwrap_or_default().to_owned();
+    let passphrase = if !contents_checked {
+        "yes; not checked: the passphrase, the contents, and deliberate changes. To check these, add --passphrase-file"
+    } else if encrypted {
+        "yes; the whole backup is encrypted, and a restore needs the passphrase"
+    } else if opens_with_passphrase {
+        "yes; to restore the secrets in another cluster, use troupe restore --passphrase-file"
+    } else {
+        "none; to restore the secrets in another cluster, back up with --passphrase-file"
+    };
     output.show(answer, |_: serde_json::Value| {
         format!(
-            "{} is {} backup, created {} by Troupe {}\n{}\n{}",
+            "{} is {state} backup, created {made_at} by Troupe {}\n{}\npassphrase: {passphrase}",
             path.display(),
- if incomplete_homes.is_empty() { "a complete" } else { "an undamaged" },
-            time_in_words(origin.made_at),
             origin.version,
-            contents_in_words(&contents),
-            match opens_with_passphrase {
-                true if encrypted => "passphrase: yes; the whole backup is encrypted, and a restore needs the passphrase",
-                true =>
-                    "passphrase: yes; to restore the secrets in another cluster, use troupe restore --passphrase-file",
-                false =>
-                    "passphrase: none; to restore the secrets in another cluster, back up with \
-                    --passphrase-file",
-            }
+            contents_in_words(&contents)
         )
     })?;
     Ok(ExitCode::SUCCESS)
-}
-
-/// The result for an encrypted backup whose passphrase was not given.
-fn show_label(path: &Path, label: &Label, output: Output) -> Result<ExitCode, CliError> {
-    let answer = json!({
-        "file": path,
-        "made_at": label.made_at,
-        "version": label.version,
-        "node": null,
-        "cluster": null,
-        "contents": null,
-        "opens_with_passphrase": true,
-        "encrypted": true,
-        "contents_checked": false,
-    });
-    output.show(answer, |_: serde_json::Value| {
-        format!(
-            "{} is an undamaged, encrypted backup, created {} by Troupe {}\n\
-             checked: the checksum of the whole file\n\
-             not checked: the passphrase, the contents, and deliberate changes; to check these, add --passphrase-file",
-            path.display(),
-            time_in_words(label.made_at),
-            label.version
-        )
-    })?;
-    Ok(ExitCode::SUCCESS)
-}
-
-fn time_in_words(time: Timestamp) -> String {
-    serde_json::to_value(time)
-        .ok()
-        .and_then(|time| Some(time.as_str()?.to_owned()))
-        .unwrap_or_default()
 }
 
 fn contents_in_words(contents: &Contents) -> String {
@@ -267,16 +238,19 @@ pub async fn restore(client: &Client, args: RestoreArgs, output: Output) -> Resu
 }
 
 fn has_passphrase(backup: &Path) -> bool {
-    is_encrypted_file(backup) || header_of(backup, &[]).is_some_and(|header| header.vault_key.is_some())
+    is_encrypted_file(backup) || header_of(backup).is_some_and(|header| header.vault_key.is_some())
 }
 
 fn is_encrypted_file(backup: &Path) -> bool {
     File::open(backup).is_ok_and(|file| is_encrypted(&file))
 }
 
-fn header_of(backup: &Path, keys: &[BackupKey]) -> Option<Header> {
+fn header_of(backup: &Path) -> Option<Header> {
     let file = File::open(backup).ok()?;
-    open(file, keys).and_then(read_header).ok()
+    match is_encrypted(&file) {
+        true => check_encrypted(&file).ok(),
+        false => read_header(file).ok(),
+    }
 }
 
 /// Why a restore without a key leaves out the secrets of another cluster.

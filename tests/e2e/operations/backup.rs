@@ -256,6 +256,10 @@ async fn a_backup_with_a_passphrase_shows_nothing_and_restores_into_another_clus
         .await
         .json();
     assert_eq!(verified["contents"]["documents"], 1, "{verified:#}");
+    let label = old.cli(&["backup", "verify", backup, "--json"]).await.json();
+    for field in ["node", "cluster", "contents"] {
+        assert_eq!(label[field], verified[field], "{field}");
+    }
     let mut bytes = std::fs::read(backup).expect("the backup");
     let middle = bytes.len() / 2;
     bytes[middle] ^= 1;

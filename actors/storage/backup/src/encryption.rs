@@ -1,7 +1,7 @@
 //! A backup with a passphrase is encrypted as a whole, in the [age](https://age-encryption.org/v1) format.
 //!
 //! ```text
-//! "TROUPE" | 3 u16 | JSON | "\n"     the label, one line
+//! "TROUPE" | 3 u16 | JSON | "\n"     the label, one line: the origin and the counts of the backup
 //! an age file                        the backup, as `file` describes it
 //! SHA-256 of everything before       shows damage without the passphrase
 //! ```
@@ -16,13 +16,12 @@ use std::os::unix::fs::FileExt;
 use age::stream::StreamReader;
 use age::{DecryptError, Decryptor, Encryptor, scrypt};
 use secrecy::SecretString;
-use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
 use troupe_cluster::log::ImageError;
-use troupe_protocol::time::Timestamp;
 use troupe_secrets::vault::BackupKey;
 
 use crate::error::BackupError;
+use crate::file::Header;
 
 /// Begins like an image of format 3, so that earlier releases ask for an upgrade.
 const MAGIC: &[u8; 8] = b"TROUPE\x03\x00";
@@ -33,14 +32,6 @@ const HEADER_BYTES_MAX: u64 = 1024;
 const WORK_FACTOR: u8 = 17;
 /// The highest cost that a file may ask for: 256 MiB.
 const WORK_FACTOR_MAX: u8 = 18;
-
-/// All that an encrypted backup shows without its passphrase.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Label {
-    pub made_at: Timestamp,
-    /// The release that wrote it.
-    pub version: String,
-}
 
 /// The bytes of a backup. Those of an encrypted one are decrypted while they are read, in memory only.
 pub enum Opened {
@@ -94,7 +85,7 @@ impl<W: Write> Write for Summed<W> {
 /// Encrypts what `write` writes. Blocks.
 pub(super) fn encrypt(
     out: impl Write,
-    label: &Label,
+    header: &Header,
     passphrase: SecretString,
     write: impl FnOnce(&mut dyn Write) -> Result<(), BackupError>,
 ) -> Result<(), BackupError> {
@@ -104,7 +95,9 @@ pub(super) fn encrypt(
     let encryptor = Encryptor::with_recipients(recipients).map_err(io::Error::other)?;
     let mut summed = Summed::new(out);
     summed.write_all(MAGIC)?;
-    serde_json::to_writer(&mut summed, label).map_err(io::Error::from)?;
+    let mut label = header.clone();
+    label.vault_key = None;
+    serde_json::to_writer(&mut summed, &label).map_err(io::Error::from)?;
     summed.write_all(b"\n")?;
     let mut encrypted = encryptor.wrap_output(summed)?;
     write(&mut encrypted)?;
@@ -119,16 +112,16 @@ pub fn is_encrypted(file: &File) -> bool {
     file.read_exact_at(&mut magic, 0).is_ok() && magic == *MAGIC
 }
 
-/// Checks an encrypted backup for damage, without its passphrase. Blocks.
+/// Checks an encrypted backup for damage, without its passphrase, and returns its label. Blocks.
 ///
 /// # Errors
 /// When the file is damaged or incomplete.
-pub fn check_encrypted(file: &File) -> Result<Label, BackupError> {
+pub fn check_encrypted(file: &File) -> Result<Header, BackupError> {
     Ok(checked(file)?.0)
 }
 
 /// The label and the place of the age file, if the checksum is right.
-fn checked(mut file: &File) -> Result<(Label, Range<u64>), BackupError> {
+fn checked(mut file: &File) -> Result<(Header, Range<u64>), BackupError> {
     let end = file.metadata()?.len().saturating_sub(CHECKSUM_BYTES as u64);
     let mut summed = Summed::new(io::sink());
     file.rewind()?;
@@ -195,12 +188,13 @@ mod tests {
     const PASSPHRASE: &str = "correct horse battery";
 
     fn encrypted(content: &[u8]) -> Vec<u8> {
-        let label = Label {
-            made_at: jiff::Timestamp::UNIX_EPOCH.into(),
-            version: "0.4.0".to_owned(),
-        };
+        let header = serde_json::json!({
+            "position": 1, "epoch": 1, "node": "01MADG78C3YPZ3VSZTJT5X2YSA", "authority": "a",
+            "made_at": "2026-01-01T00:00:00Z", "version": "0.4.0",
+        });
+        let header: Header = serde_json::from_value(header).unwrap();
         let mut bytes = Vec::new();
-        encrypt(&mut bytes, &label, PASSPHRASE.into(), |out| {
+        encrypt(&mut bytes, &header, PASSPHRASE.into(), |out| {
             Ok(out.write_all(content)?)
         })
         .unwrap();
@@ -232,7 +226,7 @@ mod tests {
         let content = b"anchor".repeat(30_000);
         let bytes = encrypted(&content);
         assert!(!bytes.windows(6).any(|part| part == b"anchor"));
-        assert_eq!(check_encrypted(&file_of(&bytes)).unwrap().version, "0.4.0");
+        assert_eq!(check_encrypted(&file_of(&bytes)).unwrap().origin.version, "0.4.0");
         assert!(matches!(opened(&bytes, &[]), Err(BackupError::PassphraseNeeded)));
         assert!(matches!(
             opened(&bytes, &["wrong"]),

@@ -48,7 +48,8 @@ pub enum BackupError {
     /// The backup is encrypted, and no key is its passphrase.
     #[error(
         "the backup is encrypted, and the passphrase is missing or wrong. Use the passphrase with which the \
-         backup was created (--passphrase-file)"
+         backup was created (--passphrase-file). Its own cluster needs the passphrase too, and --key-file \
+         cannot replace it"
     )]
     PassphraseNeeded,
     /// The file cannot be read or written.

@@ -8,7 +8,7 @@
 //! ```
 //! Records come first. Backups of release 0.1 have format 1: records only, without the byte.
 
-use std::io::{BufReader, BufWriter, Read, Seek, Write};
+use std::io::{BufReader, BufWriter, Read, Write};
 
 use serde::{Deserialize, Serialize};
 use troupe_cluster::log::{BackupHeader, ImageReader, ImageWriter, PARTS_FORMAT, RECORDS_FORMAT};
@@ -43,8 +43,7 @@ pub struct Header {
 ///
 /// # Errors
 /// When the file is no backup, or was written by a later release.
-pub fn read_header(mut backup: impl Read + Seek) -> Result<Header, BackupError> {
-    backup.rewind()?;
+pub fn read_header(backup: impl Read) -> Result<Header, BackupError> {
     Ok(BackupReader::begin(backup)?.header)
 }
 

@@ -33,7 +33,7 @@ use troupe_store::Store;
 
 pub use actor::{BackupsHandle, BackupsMessage, LastBackup, actor};
 pub use contents::{Examined, examine};
-pub use encryption::{Label, Opened, check_encrypted, is_encrypted, open};
+pub use encryption::{Opened, check_encrypted, is_encrypted, open};
 pub use error::BackupError;
 pub use file::{Contents, Header, read_header};
 pub use restore::{RestoreRequest, RestoreSummary};

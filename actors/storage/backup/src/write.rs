@@ -14,7 +14,7 @@ use troupe_store::replicated::records_of_chunk;
 use troupe_store::{BlobId, files};
 
 use crate::contents::Census;
-use crate::encryption::{Label, encrypt};
+use crate::encryption::encrypt;
 use crate::error::BackupError;
 use crate::file::{BackupWriter, Contents, Header};
 use crate::{Backups, in_background};
@@ -147,11 +147,8 @@ impl PreparedBackup {
         let Some(passphrase) = self.passphrase.take() else {
             return self.write_parts(out);
         };
-        let label = Label {
-            made_at: self.header.origin.made_at,
-            version: self.header.origin.version.clone(),
-        };
-        encrypt(out, &label, passphrase, |out| self.write_parts(out))
+        let header = self.header.clone();
+        encrypt(out, &header, passphrase, |out| self.write_parts(out))
     }
 
     fn write_parts(mut self, out: impl Write) -> Result<(), BackupError> {
