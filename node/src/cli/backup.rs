@@ -64,7 +64,7 @@ pub struct RestoreArgs {
     #[arg(long, value_name = "FILE", conflicts_with = "key_file")]
     passphrase_file: Option<PathBuf>,
     /// File with the key that decrypts the secrets in an unencrypted backup from another cluster, instead of a passphrase. Use
-    /// cluster/identity.json from the data folder of a node in the other cluster.
+    /// cluster/identity.json from the data folder of a node in the other cluster, or vault.keys after a rotation of the key.
     #[arg(long, value_name = "FILE")]
     key_file: Option<PathBuf>,
 }
@@ -103,8 +103,8 @@ async fn back_up(client: &Client, args: BackupArgs, output: Output) -> Result<Ex
         output.note(&contents_in_words(contents));
         if contents.secrets > 0 && args.passphrase_file.is_none() {
             output.note(
-                "to restore the secrets into another cluster, keep a copy of cluster/identity.json from the data folder, or \
-                 back up with --passphrase-file",
+                "to restore the secrets into another cluster, back up with --passphrase-file. A copy of cluster/identity.json \
+                 from the data folder works too, but not after `troupe secret rotate-key`",
             );
         }
     }
@@ -345,7 +345,8 @@ fn read_key(passphrase_file: Option<&Path>, key_file: Option<&Path>) -> Result<O
             let text = read_secret_file("--key-file", &file.to_string_lossy()).map_err(CliError::usage)?;
             BackupKey::of_key_file(text.expose_secret()).ok_or_else(|| {
                 CliError::Usage(format!(
-                    "{} (--key-file) contains no cluster key; use cluster/identity.json from the data folder of a node",
+                    "{} (--key-file) contains no cluster key; use cluster/identity.json from the data folder of a node. After a \
+                     rotation of the key, use vault.keys, which works only for a cluster without vault.passphrase_file",
                     file.display()
                 ))
             })?

@@ -19,7 +19,7 @@
 //! | `commits` | number of the last acknowledged commit, so that a database which lost some is noticed |
 //! | `blobs/` | large bytes by their SHA-256 |
 //!
-//! The vault and the access actor keep `vault.key` and `admin.key` beside these.
+//! The vault and the access actor keep `vault.key`, `vault.keys` and `admin.key` beside these.
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;

@@ -94,7 +94,11 @@ fn rotated_in_words(rotation: &SecretsKeyRotation) -> String {
         lines.push(format!("warning: {damaged} could not be encrypted again"));
     }
     if !rotation.secrets.is_empty() || rotation.account_secrets > 0 {
-        lines.push("A node that was removed earlier may still have these values. Replace them where they were issued:".to_owned());
+        lines.push(
+            "A removed node has the values from before its removal, also of deleted secrets. Replace these where they were \
+             issued, unless you did so after an earlier rotation and have removed no node since:"
+                .to_owned(),
+        );
     }
     lines.extend(rotation.secrets.iter().map(|name| format!("  {name}")));
     if rotation.account_secrets > 0 {
