@@ -19,6 +19,10 @@ const HANDBOOK: &str = "The harbour master keeps the spare anchor in the red she
 async fn plant(node: &Node, file: &Path) {
     let value = json!({ "value": TOKEN });
     node.api.put("/api/v1/secrets/token", &value).await.ok();
+    use_token(node, file).await;
+}
+
+async fn use_token(node: &Node, file: &Path) {
     let script = format!("printf %s \"$TOKEN\" > {}; exec sleep 600", file.display());
     let server = json!({
         "name": "keeper", "command": "sh", "args": ["-c", script], "env": { "TOKEN": "${secret:token}" },
@@ -321,6 +325,25 @@ async fn a_node_encrypts_its_scheduled_backups_and_restores_them_with_its_own_pa
     node.cli(&["restore", utf8(&backup), "--replace-everything"])
         .await
         .ok();
+}
+
+#[tokio::test]
+async fn a_backup_whose_passphrase_seals_only_the_key_still_restores() {
+    let backup = concat!(env!("CARGO_MANIFEST_DIR"), "/data_folders/sealed-key.backup");
+    let folder = tempfile::tempdir().expect("a temporary folder");
+    let passphrase = folder.path().join("passphrase");
+    private_file(&passphrase, "correct horse battery");
+    let node = Node::start().await;
+    let verified = node.cli(&["backup", "verify", backup, "--json"]).await.json();
+    assert_eq!(verified["encrypted"], false, "{verified:#}");
+    assert_eq!(verified["opens_with_passphrase"], true, "{verified:#}");
+    let restore = ["restore", backup, "--replace-everything", "--json"];
+    let restored = node.cli(&restore).await.json();
+    assert_eq!(restored["secrets_to_set"], json!(["token"]), "{restored:#}");
+    let restore = [&restore[..], &["--passphrase-file", utf8(&passphrase)]].concat();
+    let restored = node.cli(&restore).await.json();
+    assert_eq!(restored["with_secrets"], true, "{restored:#}");
+    use_token(&node, &folder.path().join("used")).await;
 }
 
 fn private_file(path: &Path, content: &str) {
