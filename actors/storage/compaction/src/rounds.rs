@@ -6,6 +6,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use futures::future::{BoxFuture, join_all};
 use serde::{Deserialize, Serialize};
+use tokio::sync::Mutex;
 use troupe_cluster::dispatcher::{decode, encode};
 use troupe_cluster::{EntityContext, ObserveTopic, ServiceError};
 use troupe_protocol::cluster::NodeCompaction;
@@ -49,15 +50,35 @@ pub fn serve(compactor: &Arc<Compactor>) {
 async fn answer_here(compactor: &Arc<Compactor>, question: Question) -> Answer {
     let is_due = compactor.schedule.lock().is_due(now());
     match question {
-        Question::CompactAll => compact_all(compactor).await,
+        Question::CompactAll => run_alone(&compactor.round, compact_all(Arc::clone(compactor))).await,
         Question::Sweep => {
             compactor.catch_up().await?;
             compactor.sweep().await?;
             Ok(Vec::new())
         }
         Question::CompactIfDue if !is_due => Ok(Vec::new()),
-        Question::Compact | Question::CompactIfDue => Ok(vec![compactor.compact().await?]),
+        Question::Compact | Question::CompactIfDue => {
+            let compacted = run_alone(&compactor.turn, Arc::clone(compactor).compact()).await?;
+            Ok(vec![compacted])
+        }
     }
+}
+
+/// Does the work under the lock, and to its end: a client or a proxy may stop waiting long before.
+async fn run_alone<T: Send + 'static>(
+    lock: &Arc<Mutex<()>>,
+    work: impl Future<Output = Result<T, ServiceError>> + Send + 'static,
+) -> Result<T, ServiceError> {
+    let held = Arc::clone(lock).lock_owned().await;
+    #[expect(
+        clippy::disallowed_methods,
+        reason = "it outlives the request; the lock that it holds keeps it the only one"
+    )]
+    let task = tokio::spawn(async move {
+        let _held = held;
+        work.await
+    });
+    task.await.map_err(|_| ServiceError::stopping())?
 }
 
 pub async fn ask_leader(compactor: &Compactor) -> Answer {
@@ -86,18 +107,17 @@ pub async fn give_turns(compactor: Arc<Compactor>) {
     }
 }
 
-async fn compact_all(compactor: &Compactor) -> Answer {
-    let _round = compactor.round.lock().await;
+async fn compact_all(compactor: Arc<Compactor>) -> Answer {
     let membership = compactor.cluster.membership();
     // One node deletes expired records for all, so it must do so before any compacts. A failure shows again in the node's turn.
     let mut sweeps = Vec::new();
     for &node in membership.members.keys() {
-        sweeps.push(ask(compactor, node, Question::Sweep, TURN_WITHIN));
+        sweeps.push(ask(&compactor, node, Question::Sweep, TURN_WITHIN));
     }
     join_all(sweeps).await;
     let (mut compacted, mut failures, mut code) = (Vec::new(), Vec::new(), None);
     for member in membership.members.values() {
-        match ask(compactor, member.id, Question::Compact, TURN_WITHIN).await {
+        match ask(&compactor, member.id, Question::Compact, TURN_WITHIN).await {
             Ok(answer) => compacted.extend(answer),
             Err(error) => {
                 failures.push(format!("node {} has not compacted ({error})", member.name));

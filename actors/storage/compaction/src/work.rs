@@ -47,9 +47,9 @@ pub struct Compactor {
     parts: CompactionParts,
     pub schedule: Mutex<Schedule>,
     /// Held while this node gives turns.
-    pub round: tokio::sync::Mutex<()>,
+    pub round: Arc<tokio::sync::Mutex<()>>,
     /// Held while this node compacts.
-    turn: tokio::sync::Mutex<()>,
+    pub turn: Arc<tokio::sync::Mutex<()>>,
 }
 
 impl std::ops::Deref for Compactor {
@@ -67,8 +67,8 @@ impl Compactor {
         Self {
             schedule: Mutex::new(Schedule::new(parts.erase_within, compacted_at, now())),
             parts,
-            round: tokio::sync::Mutex::default(),
-            turn: tokio::sync::Mutex::default(),
+            round: Arc::default(),
+            turn: Arc::default(),
         }
     }
 
@@ -78,8 +78,8 @@ impl Compactor {
         caught_up.map(drop).map_err(failed)
     }
 
-    pub async fn compact(self: &Arc<Self>) -> Result<NodeCompaction, ServiceError> {
-        let _turn = self.turn.lock().await;
+    /// The caller holds [`turn`](Self::turn).
+    pub async fn compact(self: Arc<Self>) -> Result<NodeCompaction, ServiceError> {
         let began_at = now();
         // A node that is still behind stays due, without a pause.
         self.catch_up().await?;
