@@ -106,6 +106,7 @@ impl Compactor {
         // One file that stays is no reason to keep all other deleted data.
         let swept = self.sweep().await;
         let removed = self.await_unneeded_files().await;
+        let unstaged = self.store.remove_abandoned_pieces().await.map_err(failed);
         let vacuumed = self.history.vacuum().await.map_err(failed);
         // The log first, because its entries are in the database.
         self.check_space().await?;
@@ -114,7 +115,7 @@ impl Compactor {
             .await
             .map_err(failed)?;
         let compacted = self.store.compact().await.map_err(failed)?;
-        swept.and(removed).and(vacuumed)?;
+        swept.and(removed).and(unstaged).and(vacuumed)?;
         let store = self.store.clone();
         in_background(move || write_time(&store, began_at)).await?;
         Ok(NodeCompaction {
