@@ -23,6 +23,8 @@
 //! # Writing the draft
 //! Records are written one by one, in the order of keys. A batch would hold a lock that all of sled's databases share, and so stop
 //! the readers. It would also insert in random order, which writes each page more often.
+//! The keys of a tree are written before its values, because each split of a page writes its records again, and that space stays taken.
+//! A record that is removed between the two is noted, so its empty stand-in goes with the next round.
 
 mod live;
 
@@ -265,15 +267,19 @@ impl<'a> Draft<'a> {
         Ok(Self { engine, ..self })
     }
 
-    /// Copies and syncs all trees; returns the number of records.
+    /// Copies and syncs all trees; returns the number of records that are not empty.
     fn copy_all(&mut self, live: &LiveEngine) -> Result<u64, Failure> {
         let mut records = 0;
         for name in live.tree_names() {
             self.engine.tree(&name)?; // also an empty one
-            for record in live.tree(&name)?.range(Bound::Unbounded, Bound::Unbounded) {
+            let tree = live.tree(&name)?;
+            for record in tree.range(Bound::Unbounded, Bound::Unbounded) {
+                self.write(&name, record?.0, Some(Vec::new()))?;
+            }
+            for record in tree.range(Bound::Unbounded, Bound::Unbounded) {
                 let (key, value) = record?;
+                records += u64::from(!value.is_empty());
                 self.write(&name, key, Some(value))?;
-                records += 1;
             }
         }
         self.engine.sync()?;
@@ -292,13 +298,15 @@ impl<'a> Draft<'a> {
         Ok(keys)
     }
 
+    /// The number of records that are not empty.
     fn count(&mut self) -> Result<u64, Failure> {
         let mut records = 0;
         for name in self.engine.tree_names() {
             let tree = self.engine.tree(&name)?;
             for record in tree.range(Bound::Unbounded, Bound::Unbounded) {
-                self.advance(record?.1.len())?;
-                records += 1;
+                let (_, value) = record?;
+                records += u64::from(!value.is_empty());
+                self.advance(value.len())?;
             }
         }
         Ok(records)

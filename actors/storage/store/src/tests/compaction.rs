@@ -213,6 +213,25 @@ async fn a_disk_that_fills_at_any_step_leaves_the_store_usable() {
 }
 
 #[tokio::test]
+async fn records_that_are_removed_during_the_copy_leave_no_key() {
+    let folder = tempfile::tempdir().unwrap();
+    let store = Store::open(folder.path()).unwrap();
+    fill(&store, 45, "text").await;
+    let raw = store.inner.engine.tree("texts").unwrap();
+    // Each step removes the last record, whose value is not copied yet at the first steps.
+    let left = Cell::new(45);
+    let outcome = store.compact_while(&|| {
+        left.set(left.get() - 1);
+        let key = format!("{:03}", left.get()).into_bytes();
+        raw.apply(vec![RawChange::Remove { key }]).unwrap();
+        Ok(())
+    });
+    outcome.unwrap();
+    assert_eq!(raw.range(Bound::Unbounded, Bound::Unbounded).count(), left.get());
+    assert_eq!(all(&store).len(), left.get());
+}
+
+#[tokio::test]
 async fn a_switch_that_fails_is_undone() {
     let folder = tempfile::tempdir().unwrap();
     let store = Store::open(folder.path()).unwrap();
