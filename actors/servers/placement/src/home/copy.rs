@@ -33,8 +33,6 @@ const CLOCK_TICK: Duration = Duration::from_millis(11);
 /// Copies that fail for this long are a warning.
 const FAILING_TOLERATED: Duration = Duration::from_secs(10);
 const PROCESS_CHECK_EVERY: Duration = Duration::from_millis(10);
-/// Longer than the pause of the node's loop.
-const LOOK_BEGINS_WITHIN: Duration = Duration::from_secs(5);
 const REASON_CHARS_MAX: usize = 200;
 
 impl Shared {
@@ -71,7 +69,7 @@ impl Shared {
         Ok(())
     }
 
-    /// Has the node's loop renew a copy without its pause, and waits for that.
+    /// On the holder: renews a copy without its pause.
     pub async fn hasten_copy(&self, name: &ServerName) {
         if self
             .needs(name)
@@ -81,10 +79,7 @@ impl Shared {
         }
         let local = self.local(name);
         local.folders.lock().await.next_look = None;
-        let until = Instant::now() + LOOK_BEGINS_WITHIN;
-        while Instant::now() < until && local.folders.lock().await.next_look.is_none() {
-            tokio::time::sleep(PROCESS_CHECK_EVERY).await;
-        }
+        let _ = self.renew_copy(name).await; // the node's loop tries again, and a failure that lasts becomes a warning
     }
 
     /// The archives that [`tidy`](Self::tidy) is going to remove. Blocks.
