@@ -240,6 +240,7 @@ mod tests {
     use serde_json::json;
     use ulid::Ulid;
 
+    use super::super::record::{Proof, json_of};
     use super::*;
 
     #[test]
@@ -265,6 +266,18 @@ mod tests {
 
         assert_eq!(erase_record(&mut record, &Erasure::of(eve)), 2);
         assert_eq!(record.digest(), digest);
+        assert_eq!(record.erased_entries(), 2);
+        let mut shortened = record.clone();
+        let hidden = shortened.entries.pop().unwrap();
+        let (Some(Proof::Erased(first)), Some(Proof::Erased(second))) =
+            (&mut shortened.entries[0].proof, hidden.proof)
+        else {
+            panic!("both entries are erased");
+        };
+        first.push_str(&hex::encode(json_of(&(&hidden.action, Some(ben)))));
+        first.push_str(&second);
+        assert_ne!(shortened.digest(), digest, "a proof cannot hide the next entry");
+
         let stored = serde_json::to_string(&record).unwrap();
         for gone in ["adeline", "evelyn", "laptop", "pepper"] {
             assert!(!stored.contains(gone), "{stored}");

@@ -8,6 +8,7 @@ use ulid::Ulid;
 
 /// A record has the IDs from its own on, one for each entry.
 pub(super) const RECORD_ENTRIES_MAX: usize = 1_000;
+const DIGEST_BYTES: usize = 32;
 /// Shown with each entry whose texts the chain no longer protects, so that nobody can alter them unnoticed.
 const ERASED: &str = "texts changed by an erasure";
 
@@ -40,6 +41,12 @@ pub(super) struct Entry {
     /// Present once an erasure has taken the salt out of the record.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub proof: Option<Proof>,
+}
+
+impl Entry {
+    fn is_erased(&self) -> bool {
+        matches!(self.proof, Some(Proof::Erased(_)))
+    }
 }
 
 /// What an entry needs for its digest, in hexadecimal digits.
@@ -81,9 +88,14 @@ impl ChainRecord {
         hex::encode(digest.finalize())
     }
 
+    /// Counts the entries whose texts the digest no longer covers.
+    pub fn erased_entries(&self) -> u64 {
+        self.entries.iter().filter(|entry| entry.is_erased()).count() as u64
+    }
+
     fn salt_of(&self, index: usize) -> Vec<u8> {
         match &self.entries[index].proof {
-            Some(Proof::Salt(salt)) => hex::decode(salt).unwrap_or_default(),
+            Some(Proof::Salt(salt)) => bytes_of(salt),
             _ => Sha256::digest(json_of(&(&self.salt, index))).to_vec(),
         }
     }
@@ -91,7 +103,7 @@ impl ChainRecord {
     fn digest_of_texts(&self, index: usize) -> Vec<u8> {
         let (common, entry) = (&self.common, &self.entries[index]);
         if let Some(Proof::Erased(digest)) = &entry.proof {
-            return hex::decode(digest).unwrap_or_default();
+            return bytes_of(digest);
         }
         let name = entry.person.as_ref().map(|person| &person.name);
         let mut texts = Sha256::new();
@@ -117,12 +129,12 @@ impl ChainRecord {
     pub fn into_events(self) -> impl DoubleEndedIterator<Item = AuditEvent> {
         let common = self.common;
         self.entries.into_iter().enumerate().map(move |(index, entry)| {
-            let changes = entry.changes.into_iter();
             let mut detail = common.detail.clone();
-            if matches!(entry.proof, Some(Proof::Erased(_))) {
+            if entry.is_erased() {
                 detail =
                     Some(detail.map_or_else(|| ERASED.to_owned(), |detail| format!("{detail}; {ERASED}")));
             }
+            let changes = entry.changes.into_iter();
             AuditEvent {
                 detail,
                 id: id_after(common.id, index),
@@ -136,6 +148,14 @@ impl ChainRecord {
             }
         })
     }
+}
+
+/// Empty unless it has the length of a digest: a longer proof could stand in for the entries after its own.
+fn bytes_of(proof: &str) -> Vec<u8> {
+    let bytes = hex::decode(proof)
+        .ok()
+        .filter(|bytes| bytes.len() == DIGEST_BYTES);
+    bytes.unwrap_or_default()
 }
 
 pub(super) fn id_after(id: AuditId, steps: usize) -> AuditId {
