@@ -82,10 +82,7 @@ impl Segments {
 
     /// Adds lines of a node; the first has this id.
     pub fn append(&mut self, node: NodeId, first: CallRecordId, lines: &[u8]) -> io::Result<()> {
-        let mut erased: Option<Vec<u8>> = None;
-        for erasure in &self.erasures {
-            erased = erased_lines(erased.as_deref().unwrap_or(lines), erasure).or(erased);
-        }
+        let erased = self.erased(lines);
         let lines = erased.as_deref().unwrap_or(lines);
         let segment_bytes_max = SEGMENT_BYTES_MAX.min(self.retention.bytes_max / SEGMENTS_MIN);
         let is_full = |segment: &Segment| {
@@ -134,6 +131,15 @@ impl Segments {
             file.set_modified(UNIX_EPOCH + Duration::from_millis(last.as_ulid().timestamp_ms()))?;
         }
         Ok(())
+    }
+
+    /// The lines after the latest erasures, if these change any.
+    pub fn erased(&self, lines: &[u8]) -> Option<Vec<u8>> {
+        let mut erased: Option<Vec<u8>> = None;
+        for erasure in &self.erasures {
+            erased = erased_lines(erased.as_deref().unwrap_or(lines), erasure).or(erased);
+        }
+        erased
     }
 
     /// Applies an erasure to all lines from now on. Returns the files with the earlier lines.

@@ -146,10 +146,13 @@ impl KeptHandle {
         for record in records.scan_prefix("") {
             own.extend(Some(record?).filter(|(_, record)| identities.contains(&record.identity)));
         }
-        let count = own.iter().filter(|(_, record)| !record.is_expired(now())).count();
+        let mut count = 0;
         for (key, record) in own {
-            if let Some(call) = record.call.filter(|call| !call.has_ended()) {
-                self.cancel(call.id, None).await?;
+            if !record.is_expired(now()) {
+                count += 1;
+                if let Some(call) = record.call.filter(|call| !call.has_ended()) {
+                    self.cancel(call.id, None).await?;
+                }
             }
             if let Some(mut record) = records.get(&key)? {
                 (record.call, record.expires_at) = (None, record.expires_at.min(now()));
