@@ -6,7 +6,6 @@ use std::path::{Path, PathBuf};
 use std::time::SystemTime;
 
 use troupe_connections::upstream::Owner;
-use troupe_protocol::server::ServerName;
 use troupe_store::BlobId;
 
 use super::folders::SET_ASIDE;
@@ -116,15 +115,13 @@ impl Shared {
             let server = servers.iter().find(|needs| folder.ends_with(&needs.folder));
             let name = server.map(|needs| needs.name.clone());
             let local = name.as_ref().map(|name| self.local(name)).unwrap_or_default();
-            let state = local.folders.lock().await;
+            let _folders = local.folders.lock().await;
             let needs = name.as_ref().and_then(|name| self.needs(name));
             let (clearing, needed) = (unwanted.clone(), needs.as_ref().and_then(needed_copy));
-            let spared = needed.clone();
-            let is_in_needed = in_background(move || clearing.clear(&folder, spared.as_ref())).await?;
-            drop(state);
-            if let Some((name, copy)) = name.zip(needed).filter(|_| is_in_needed) {
+            let is_in_needed = in_background(move || clearing.clear(&folder, needed.as_ref())).await?;
+            if let Some(needs) = needs.filter(|_| is_in_needed) {
                 is_done = false;
-                self.replace_copy(&name, &copy).await?;
+                self.drop_unrenewable_copy(&needs).await?;
             }
         }
         // Last, because homes move there.
@@ -136,25 +133,10 @@ impl Shared {
         Ok(is_done)
     }
 
-    /// On the holder: makes a new copy at once. If that fails, the server has no copy until a later one succeeds.
-    async fn replace_copy(&self, name: &ServerName, copy: &BlobId) -> Result<(), PlacementError> {
-        let local = self.local(name);
-        if self
-            .needs(name)
-            .is_none_or(|needs| self.held_files(&needs).is_none())
-        {
-            return Ok(());
-        }
-        local.folders.lock().await.next_look = None;
-        let _ = self.renew_copy(name).await; // the record shows whether it has succeeded
-        let _folders = local.folders.lock().await;
-        let Some(needs) = self
-            .needs(name)
-            .filter(|needs| needed_copy(needs).as_ref() == Some(copy))
-        else {
-            return Ok(());
-        };
-        let Some(before) = self.held_files(&needs) else {
+    /// The copy has other people's homes, too, so it stays until its holder has renewed it, unless no second node takes a new one.
+    async fn drop_unrenewable_copy(&self, needs: &Needs) -> Result<(), PlacementError> {
+        let second = self.placement_of(needs).and_then(|placement| placement.second);
+        let Some(before) = self.held_files(needs).filter(|_| second.is_none()) else {
             return Ok(());
         };
         let mut after = before.clone();
