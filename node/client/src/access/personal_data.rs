@@ -19,6 +19,8 @@ const ERASED_WITHIN: Duration = Duration::from_secs(3_600);
 const STAYS: &str = "\
 These stay:
 - the names of the user's keys and error messages in the console's history, for a week, and the counts of limits
+- the names of the user and its keys in the list of revoked keys, for 30 days
+- the key name in the record of a call that waited for approval during the removal
 - names in other people's audit entries and approvals, in events, and as the author of rules and other settings
 - audit entries that release 0.3 has written, and the chats of restricted keys that it has revoked
 - what servers have stored or logged outside the user's private home folders

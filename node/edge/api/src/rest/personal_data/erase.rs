@@ -3,7 +3,6 @@
 use std::time::Duration;
 
 use axum::{Json, extract::State};
-use futures::future::join_all;
 use troupe_assistant::conversation::ConversationError;
 use troupe_assistant::documents::DocumentError;
 use troupe_edge::{ApiPath, ApiResult, Caller};
@@ -21,7 +20,6 @@ use crate::state::ApiState;
 pub const ERASURE_PATH: &str = "/api/v1/users/{name}/erasure";
 const NODES_FINISH_WITHIN: Duration = Duration::from_secs(120);
 const LOOK_EVERY: Duration = Duration::from_millis(100);
-const CHATS_AT_ONCE: usize = 16;
 /// Trees whose records go with their owner, and where they have its identity.
 const REQUESTS: [(&str, &str); 3] = [
     ("approvals", "/identity"),
@@ -61,11 +59,12 @@ async fn erase(
     user: Option<User>,
     by: &Principal,
 ) -> ApiResult<ErasedUser> {
-    let (erasures, key) = (erasure::open_trees(&state.store), erasure.user.to_string());
-    erasures.put(&key, &erasure).await?;
+    // First, because it may be refused. A repeat finds the removed user in the audit log.
     if let Some(user) = &user {
         state.access.remove_user(&user.name).await?;
     }
+    let (erasures, key) = (erasure::open_trees(&state.store), erasure.user.to_string());
+    erasures.put(&key, &erasure).await?;
     let identities = erasure.identities();
     let chats = erase_chats(state, &erasure).await?;
     let documents = erase_documents(state, &erasure, by).await?;
@@ -114,17 +113,11 @@ async fn erase_chats(state: &ApiState, erasure: &Erasure) -> Result<usize, Conve
     owners.extend(erasure.keys.iter().copied().map(principal_of_key));
     let mut count = 0;
     for owner in &owners {
-        let chats = state.conversations.all_of(owner)?;
-        count += chats.len();
-        for some in chats.chunks(CHATS_AT_ONCE) {
-            let mut deletions = Vec::new();
-            for chat in some {
-                deletions.push(state.conversations.delete(*chat, owner));
-            }
-            for deleted in join_all(deletions).await {
-                if !matches!(deleted, Err(ConversationError::NotFound(_))) {
-                    deleted?;
-                }
+        for chat in state.conversations.all_of(owner)? {
+            match state.conversations.delete(chat, owner).await {
+                Ok(()) => count += 1,
+                Err(ConversationError::NotFound(_)) => {}
+                Err(error) => return Err(error),
             }
         }
         if !state.conversations.instructions(owner)?.text.is_empty() {
