@@ -337,17 +337,12 @@ impl ConversationTrees {
 
     /// Removes the steps of a turn.
     pub async fn remove_turn(&self, id: ConversationId, turn_id: TurnId) -> Result<(), WriteError> {
-        self.remove_steps(&format!("{id}/{turn_id}/"), RecordBatch::default())
-            .await
+        self.remove_steps(&format!("{id}/{turn_id}/"), None).await
     }
 
     /// Removes a conversation with all its steps.
     pub async fn remove(&self, id: ConversationId) -> Result<(), WriteError> {
-        // The record with the first write: without it the steps are unreachable, and a crash in between shows nothing half deleted.
-        let mut batch = RecordBatch::default();
-        self.conversations.remove_into(&mut batch, &id.to_string());
-        self.unfinished.remove_into(&mut batch, &id.to_string());
-        self.remove_steps(&format!("{id}/"), batch).await
+        self.remove_steps(&format!("{id}/"), Some(&id.to_string())).await
     }
 
     /// The conversations with an unfinished turn.
@@ -370,19 +365,30 @@ impl ConversationTrees {
         self.unfinished.remove(&id.to_string()).await
     }
 
-    /// Removes steps and their contents, the first of them in one write with `batch`.
-    async fn remove_steps(&self, prefix: &str, mut batch: RecordBatch) -> Result<(), WriteError> {
+    /// Removes steps and their contents, and the conversation with this key. Its record goes with the last write, so that a repeat
+    /// after a crash finds the rest. Its turn ends with the first: going on from a part of the steps could repeat a call.
+    async fn remove_steps(&self, prefix: &str, conversation: Option<&str>) -> Result<(), WriteError> {
         loop {
+            let mut batch = RecordBatch::default();
             for key in self.contents.tree.keys_with_prefix(prefix).take(REMOVED_AT_ONCE) {
                 self.contents.tree.remove_into(&mut batch, &key?);
             }
             for key in self.steps.keys_with_prefix(prefix).take(REMOVED_AT_ONCE) {
                 self.steps.remove_into(&mut batch, &key?);
             }
-            if batch.is_empty() {
+            let is_last = batch.changes.len() < REMOVED_AT_ONCE;
+            if let Some(key) = conversation {
+                self.unfinished.remove_into(&mut batch, key);
+                if is_last {
+                    self.conversations.remove_into(&mut batch, key);
+                }
+            }
+            if !batch.is_empty() {
+                self.write(batch).await?;
+            }
+            if is_last {
                 return Ok(());
             }
-            self.write(std::mem::take(&mut batch)).await?;
         }
     }
 }
