@@ -108,7 +108,7 @@
         </select>
       </div>
     {/if}
-    {#if user === null}
+    {#if user === null && !session.me?.is_restricted}
       <a class={["btn", owners.length === 0 && "sm:ml-auto"]} href={here("/api/v1/me/data")} download>Download my data</a>
     {/if}
   {/snippet}
