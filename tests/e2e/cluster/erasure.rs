@@ -13,7 +13,8 @@ use troupe_tests::files::files_containing;
 use troupe_tests::{Answer, Api, Cluster, ClusterOptions, Node, eventually, parts};
 
 /// Each word is a person's prefix and one of these.
-const PLACES: [&str; 5] = ["chat", "document", "argument", "result", "home"];
+const PLACES: [&str; 6] = ["chat", "document", "argument", "result", "home", "kept"];
+const NEEDS_APPROVAL: &str = "/api/v1/servers/desk/tools/work/call";
 const ADA: &str = "zanzibar";
 const BEN: &str = "timbuktu";
 
@@ -63,6 +64,44 @@ async fn work(api: &Api, mark: &str) {
     notes::write(api, "notes", &format!("{mark}result")).await;
     chat(api, &[format!("who is {mark}chat?"), "notes/read {}".to_owned()]).await;
     notes::write(api, "notes", &format!("{mark}home")).await;
+    notes::write(api, "slow", &format!("{mark}kept")).await;
+    notes::call(api, "slow", "read").await;
+}
+
+/// Waits for an approval that never comes.
+async fn ask_approval(api: &Api, mark: &str) -> Answer {
+    let call = json!({ "arguments": { "text": format!("{mark}approval") } });
+    api.post(NEEDS_APPROVAL, &call).await
+}
+
+async fn wait_approval(admin: &Api, mark: &str) {
+    eventually("the request for approval", SETTLED_WITHIN, async || {
+        let listed = admin.try_get("/api/v1/approvals").await?;
+        listed
+            .to_string()
+            .contains(&format!("{mark}approval"))
+            .then_some(())
+    })
+    .await;
+}
+
+async fn add_servers(cluster: &Cluster) {
+    let first = &cluster.nodes[0];
+    let flags = ["--sandbox", "--sharing", "per_principal"];
+    first
+        .add_server_with("notes", &flags, &notes::command("erasure"))
+        .await;
+    let flags = [&flags[..], &["--answer-within", "read=90s"]].concat();
+    first
+        .add_server_with("slow", &flags, &notes::command("erasure-slow"))
+        .await;
+    first.add_server("desk", &notes::command("erasure-desk")).await;
+    for server in ["notes", "slow", "desk"] {
+        cluster.wait_placement(server, "placed", |_| true).await;
+        first.wait_tools(server).await;
+    }
+    let rule = json!({ "effect": "ask", "callers": ["everyone"], "servers": ["desk"], "tools": ["work"] });
+    first.api.post("/api/v1/access/rules", &rule).await.ok();
 }
 
 async fn assert_is_whole(ben: &Api) {
@@ -84,15 +123,15 @@ async fn an_erased_person_leaves_no_words_on_any_node() {
     }
     let options = ClusterOptions::default().environment("TROUPE_CALL_RECORDS_ARGUMENTS", "full");
     let cluster = options.start(3).await;
+    add_servers(&cluster).await;
     let first = &cluster.nodes[0];
-    let flags = ["--sandbox", "--sharing", "per_principal"];
-    first
-        .add_server_with("notes", &flags, &notes::command("erasure"))
-        .await;
-    cluster.wait_placement("notes", "placed", |_| true).await;
     let (ada, ben) = (add_user(first, "adeline").await, add_user(first, "ben").await);
     work(&ada, ADA).await;
     work(&ben, BEN).await;
+    tokio::select! {
+        _ = ask_approval(&ben, BEN) => {}
+        () = wait_approval(&first.api, BEN) => {}
+    }
 
     let backup = download(&first.api, "/api/v1/cluster/backup").await;
     for (place, folder, nodes) in [
@@ -101,6 +140,7 @@ async fn an_erased_person_leaves_no_words_on_any_node() {
         ("argument", "call_records", 2),
         ("result", "", 3),
         ("home", "servers", 2),
+        ("kept", "blobs", 1),
     ] {
         let word = format!("{ADA}{place}");
         let is_spread = async || (nodes_with(&cluster, folder, &word) >= nodes).then_some(());
@@ -109,12 +149,19 @@ async fn an_erased_person_leaves_no_words_on_any_node() {
         assert!(place == "argument" || has(&backup, &word), "{word} in the backup");
     }
 
-    let erased = first.cli(&["user", "erase", "adeline", "--json"]).await.json();
-    assert_eq!(
-        (&erased["chats"], &erased["documents"]),
-        (&json!(1), &json!(1)),
-        "{erased}"
-    );
+    // The record of a call that waits during the erasure keeps the name of its key.
+    let key = json!({ "name": "tablet", "role": "user", "user": "adeline" });
+    let key = first.api.post("/api/v1/keys", &key).await.ok();
+    let tablet = first.api.with_key(key["key"].as_str());
+    let erase = async {
+        wait_approval(&first.api, ADA).await;
+        first.cli(&["user", "erase", "adeline", "--json"]).await.json()
+    };
+    let (held, erased) = tokio::join!(ask_approval(&tablet, ADA), erase);
+    assert!(held.status >= 400, "{held:?}");
+    for kind in ["chats", "documents", "kept_results"] {
+        assert_eq!(erased[kind], 1, "{erased}");
+    }
     first.cli(&["node", "compact"]).await.ok();
 
     let backup = download(&first.api, "/api/v1/cluster/backup").await;
@@ -132,6 +179,8 @@ async fn an_erased_person_leaves_no_words_on_any_node() {
         );
     }
     assert_is_whole(&ben).await;
+    wait_approval(&first.api, BEN).await;
+    assert!(nodes_with(&cluster, "blobs", &format!("{BEN}kept")) > 0);
     for place in PLACES {
         assert!(nodes_with(&cluster, "", &format!("{BEN}{place}")) > 0, "{place}");
     }
