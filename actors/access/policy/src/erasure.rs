@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 use troupe_protocol::access::{KeyId, UserId};
 use troupe_protocol::id::NodeId;
 use troupe_protocol::time::Timestamp;
-use troupe_store::{ReplicatedTree, Store};
+use troupe_store::{ReplicatedTree, Store, StoreError};
 
 /// The name of the tree.
 pub const TREE: &str = "erasures";
@@ -17,6 +17,20 @@ pub const TREE: &str = "erasures";
 /// Opens the tree, also for the list of all trees.
 pub fn open_trees(store: &Store) -> ReplicatedTree<Erasure> {
     store.replicated(TREE, 1)
+}
+
+/// Whether a node has yet to do its part of an erasure.
+///
+/// # Errors
+/// When the store cannot read.
+pub fn waits_for(store: &Store, node: NodeId) -> Result<bool, StoreError> {
+    for record in open_trees(store).scan_prefix("") {
+        let (_, erasure) = record?;
+        if erasure.removed_at.is_some() && !erasure.done.contains(&node) {
+            return Ok(true);
+        }
+    }
+    Ok(false)
 }
 
 /// Whose data is erased, and which nodes have done so.
