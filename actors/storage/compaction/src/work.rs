@@ -11,7 +11,7 @@ use troupe_assistant::documents::DocumentsHandle;
 use troupe_cluster::{ClusterHandle, ServiceError, log::LogHandle};
 use troupe_monitoring::history::HistoryHandle;
 use troupe_placement::PlacementHandle;
-use troupe_policy::{call_records::CallRecordsHandle, kept::KeptHandle};
+use troupe_policy::{call_records::CallRecordsHandle, erasure, kept::KeptHandle};
 use troupe_protocol::cluster::NodeCompaction;
 use troupe_protocol::error::{Code, Coded};
 use troupe_protocol::time::Timestamp;
@@ -128,6 +128,7 @@ impl Compactor {
 
     /// Runs the sweeps that otherwise wait for their timers.
     pub async fn sweep(&self) -> Result<(), ServiceError> {
+        let erased = self.await_erasures().await;
         let deadline = Deadline::within(SWEPT_WITHIN);
         for kind in ConversationKind::ALL {
             while self.conversations.sweep(kind, now()).await && !deadline.is_over() {}
@@ -137,7 +138,20 @@ impl Compactor {
         if let Some(records) = &self.call_records {
             records.sweep().await.map_err(failed)?;
         }
-        self.placement.sweep().await.map_err(failed)
+        self.placement.sweep().await.map_err(failed).and(erased)
+    }
+
+    /// Each node erases a user's local data by itself.
+    async fn await_erasures(&self) -> Result<(), ServiceError> {
+        let deadline = Deadline::within(SWEPT_WITHIN);
+        while erasure::waits_for(&self.store, self.cluster.node_id()).map_err(failed)? {
+            if deadline.is_over() {
+                let detail = "the erasure of a user is not finished; see `troupe log`".to_owned();
+                return Err(ServiceError::new(Code::StoreUnavailable, detail));
+            }
+            tokio::time::sleep(SWEPT_LOOK_EVERY).await;
+        }
+        Ok(())
     }
 
     /// Only their owners can remove these files safely, and do so as soon as they may.
