@@ -98,7 +98,6 @@ async fn add_servers(cluster: &Cluster) {
     first.add_server("desk", &notes::command("erasure-desk")).await;
     for server in ["notes", "slow", "desk"] {
         cluster.wait_placement(server, "placed", |_| true).await;
-        first.wait_tools(server).await;
     }
     let rule = json!({ "effect": "ask", "callers": ["everyone"], "servers": ["desk"], "tools": ["work"] });
     first.api.post("/api/v1/access/rules", &rule).await.ok();
