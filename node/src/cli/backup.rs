@@ -130,8 +130,8 @@ fn verify(path: &Path, passphrase_file: Option<&Path>, output: Output) -> Result
     let key = read_key(passphrase_file.filter(|_| encrypted), None)?;
     let contents_checked = !encrypted || key.is_some();
     let (header, contents, incomplete_homes) = if contents_checked {
-        let examined = open(file, key.as_slice()).and_then(|mut backup| examine(&mut backup));
-        let examined = examined.map_err(|error| failed(error.to_string()))?;
+        let mut backup = open(file, key.as_slice()).map_err(|error| failed(error.to_string()))?;
+        let examined = examine(&mut backup).map_err(|error| failed(error.to_string()))?;
         let incomplete_homes = examined.incomplete_homes();
         (examined.header, examined.contents, incomplete_homes)
     } else {
