@@ -25,6 +25,5 @@ pub use placement::{
     LABEL_BYTES_MAX, NODE_LABELS_MAX, NodeLabels, Placement, PlacementChange, Placements, PlannedMove,
 };
 pub use status::{
-    ClusterStatus, ClusterWarning, Compactions, LinkState, LinkStatus, LogStatus, MemberStatus,
-    NodeCompaction, OutdatedMember,
+    ClusterStatus, ClusterWarning, LinkState, LinkStatus, LogStatus, MemberStatus, OutdatedMember,
 };

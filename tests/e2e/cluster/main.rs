@@ -7,7 +7,6 @@ mod departures;
 mod discovery;
 mod disks;
 mod distances;
-mod erasure;
 mod faults;
 mod homes;
 mod join;

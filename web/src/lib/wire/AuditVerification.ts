@@ -9,10 +9,6 @@ export type AuditVerification = {
  */
 entries: number, 
 /**
- * Number of events that an erasure has changed. The chain no longer protects their names and values.
- */
-erased_entries: number, 
-/**
  * Digest of the newest record; `null` for an empty chain.
  */
 head: string | null, 

@@ -12,7 +12,7 @@ use troupe_runtime::{Deadline, Mailbox, Reply};
 use troupe_store::{Change, RecordBatch, ReplicatedTree, TreeChange, TreeFeed, WriteError};
 use zeroize::Zeroizing;
 
-use super::ring::VaultKey;
+use super::key::VaultKey;
 use super::state::{VaultRecord, append, name_of, record_key};
 use super::{VaultError, cipher};
 use crate::secret_sources::SecretSources;
@@ -85,7 +85,7 @@ pub enum VaultMessage {
 pub struct VaultHandle {
     mailbox: Mailbox<VaultMessage>,
     view: Arc<ArcSwap<Vec<SecretInfo>>>,
-    pub(super) secrets: ReplicatedTree<VaultRecord>,
+    secrets: ReplicatedTree<VaultRecord>,
     key: VaultKey,
     sources: SecretSources,
 }
@@ -126,11 +126,8 @@ impl VaultHandle {
     /// # Errors
     /// When it is above [`SECRET_BYTES_MAX`](crate::secret_sources::SECRET_BYTES_MAX), the vault is full, or the store fails.
     pub async fn put(&self, name: SecretName, value: SecretString) -> Result<SecretInfo, VaultError> {
-        let put = || {
-            let (name, value) = (name.clone(), value.clone());
-            self.change(move |reply| VaultMessage::Put { name, value, reply })
-        };
-        self.key.retrying(put).await
+        self.change(|reply| VaultMessage::Put { name, value, reply })
+            .await
     }
 
     /// Seals a secret and keeps it in place of this value, and of no other. It is durable when this returns.
@@ -143,35 +140,30 @@ impl VaultHandle {
         expected: SecretString,
         value: SecretString,
     ) -> Result<SecretInfo, VaultError> {
-        let replace = || {
-            let (name, expected, value) = (name.clone(), expected.clone(), value.clone());
-            self.ask(
-                move |reply| VaultMessage::Replace {
-                    name,
-                    expected,
-                    value,
-                    reply,
-                },
-                Deadline::within(WRITE_WITHIN),
-            )
-        };
-        self.key.retrying(replace).await
+        let replaced = self.mailbox.ask(
+            |reply| VaultMessage::Replace {
+                name,
+                expected,
+                value,
+                reply,
+            },
+            Deadline::within(WRITE_WITHIN),
+        );
+        replaced.await?
     }
 
     /// Seals a secret and gives the records that keep it, to be written in one batch with what refers to it. Until then
-    /// nothing has happened. The batch has a conflict if the key is rotated meanwhile.
+    /// nothing has happened.
     ///
     /// # Errors
     /// As [`put`](Self::put), but for the writing.
     pub async fn seal(&self, name: SecretName, value: SecretString) -> Result<RecordBatch, VaultError> {
-        let seal = || {
-            let (name, value) = (name.clone(), value.clone());
-            self.ask(
-                move |reply| VaultMessage::Seal { name, value, reply },
+        self.mailbox
+            .ask(
+                |reply| VaultMessage::Seal { name, value, reply },
                 Deadline::within(WRITE_WITHIN),
             )
-        };
-        self.key.retrying(seal).await
+            .await?
     }
 
     /// The records that forget a secret, if there, to be written in one batch with what no longer refers to it.
@@ -194,12 +186,10 @@ impl VaultHandle {
         let VaultRecord::Secret(mut secret) = stored.value else {
             return Err(not_found());
         };
-        let clear = self.key.decrypt(from.as_str(), &secret.sealed)?;
-        let current = self.key.current()?;
-        secret.sealed = cipher::seal(&current.key, to.as_str(), clear.as_bytes())?;
+        let clear = cipher::open(self.key.master(), from.as_str(), &secret.sealed)?;
+        secret.sealed = cipher::seal(self.key.master(), to.as_str(), clear.as_bytes())?;
         secret.name = to.clone();
-        secret.first_nonce = None;
-        let mut batch = current.batch;
+        let mut batch = RecordBatch::default();
         self.secrets
             .guard_into(&mut batch, &record_key(from), Some(stored.version));
         self.secrets
@@ -240,9 +230,9 @@ impl VaultHandle {
     /// Encrypts a text that is stored outside the vault. It opens only for the same `purpose`.
     ///
     /// # Errors
-    /// When this node lacks the current key, or the operating system has no random numbers.
+    /// When the operating system has no random numbers.
     pub fn seal_text(&self, purpose: &str, clear: &str) -> Result<String, VaultError> {
-        let sealed = cipher::seal(&self.key.current()?.key, purpose, clear.as_bytes())?;
+        let sealed = cipher::seal(self.key.master(), purpose, clear.as_bytes())?;
         Ok(serde_json::json!(sealed).to_string())
     }
 
@@ -254,7 +244,7 @@ impl VaultHandle {
         let sealed = serde_json::from_str(sealed).map_err(|_| VaultError::Tampered {
             name: purpose.to_owned(),
         })?;
-        self.key.decrypt(purpose, &sealed)
+        cipher::open(self.key.master(), purpose, &sealed)
     }
 
     /// Whether a secret has this value.
@@ -262,7 +252,7 @@ impl VaultHandle {
         let Ok(Some(VaultRecord::Secret(secret))) = self.secrets.get(&record_key(name)) else {
             return false;
         };
-        let clear = self.key.decrypt(name.as_str(), &secret.sealed);
+        let clear = cipher::open(self.key.master(), name.as_str(), &secret.sealed);
         clear.is_ok_and(|clear| clear.as_str() == value.expose_secret())
     }
 
@@ -293,20 +283,15 @@ impl VaultHandle {
         let _ = refreshed.await;
     }
 
-    async fn ask<T: Send>(
-        &self,
-        question: impl FnOnce(Reply<Result<T, VaultError>>) -> VaultMessage,
-        deadline: Deadline,
-    ) -> Result<T, VaultError> {
-        self.mailbox.ask(question, deadline).await?
-    }
-
     /// Changes something, and answers once all nodes show it.
     async fn change<T: Send>(
         &self,
         question: impl FnOnce(Reply<Result<T, VaultError>>) -> VaultMessage,
     ) -> Result<T, VaultError> {
-        let changed = self.ask(question, Deadline::within(WRITE_WITHIN)).await?;
+        let changed = self
+            .mailbox
+            .ask(question, Deadline::within(WRITE_WITHIN))
+            .await??;
         self.secrets.show_everywhere().await;
         Ok(changed)
     }
@@ -372,18 +357,17 @@ impl VaultHandle {
         user: &str,
         deadline: Deadline,
     ) -> Result<SecretString, VaultError> {
-        let resolve = || {
-            let (template, user) = (template.clone(), user.to_owned());
-            self.ask(
-                move |reply| VaultMessage::Resolve {
+        let (template, user) = (template.clone(), user.to_owned());
+        self.mailbox
+            .ask(
+                |reply| VaultMessage::Resolve {
                     template,
                     user,
                     reply,
                 },
                 deadline,
             )
-        };
-        self.key.retrying(resolve).await
+            .await?
     }
 
     /// Fills in a template that no server uses.

@@ -22,8 +22,7 @@ pub(crate) async fn run(shared: Arc<Shared>) {
     }
 }
 
-pub(crate) async fn delete_expired(shared: &Shared) -> Result<(), PlacementError> {
-    shared.upstreams.remove_outdated_homes();
+async fn delete_expired(shared: &Shared) -> Result<(), PlacementError> {
     let registry = &shared.registry;
     for summary in registry.set_aside().all()? {
         let Some(name) = summary.folder.as_deref().filter(|_| !summary.keeps_folder()) else {

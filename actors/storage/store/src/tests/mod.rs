@@ -2,7 +2,6 @@
 
 mod bulk;
 mod commit;
-mod compaction;
 mod damage;
 mod kill;
 mod kill_apply;
