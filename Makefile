@@ -108,7 +108,7 @@ test-kubernetes: ## install and upgrade the Helm chart on a real control plane; 
 faults: ## the long fault tests: 50 kills, 200 events for servers' files (HOMES_SEED, HOMES_EVENTS), 500 calls under kills (CALLS_SEED, CALLS_COUNT), pauses, partitions, disks slow and full, ten minutes of the demo without a warning (DEMO_SECONDS); needs setup and build once
 	TROUPE_BIN="$(DIST_BIN)" $(CARGO) test --workspace --no-fail-fast \
 	    --test cluster -- --ignored --test-threads=1 --skip replicas::
-	TROUPE_KILLS=200 $(CARGO) test --workspace --lib -- tests::kill --skip log::
+	TROUPE_KILLS=200 TROUPE_POWER_CUTS=200 $(CARGO) test --workspace --lib -- tests::kill tests::power::compactions --skip log::
 	TROUPE_BIN="$(DIST_BIN)" $(CARGO) test --workspace --test operations -- --ignored demo::
 
 fuzz: ## ten minutes of words that no client or server has thought of, for the parsers of JSON-RPC and of headers; then damaged files

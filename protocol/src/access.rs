@@ -41,13 +41,15 @@ pub use rules::{
     AccessExplanation, AccessQuestion, AccessRule, InvalidApprover, InvalidCaller, NewAccessRule,
     RuleApprover, RuleCaller, RuleEffect, RuleId, ToolAnnotation, ToolAnnotations,
 };
-pub use secret::{ClearText, SecretInfo, SecretName, SecretTemplate, TemplateError, TemplatePart};
+pub use secret::{
+    ClearText, SecretInfo, SecretName, SecretTemplate, SecretsKeyRotation, TemplateError, TemplatePart,
+};
 pub use secret_source::{
     SecretSourceInfo, SecretSourceKind, SourceReference, is_source_name, is_source_path,
 };
 pub use users::{
-    AccountSubject, Delegation, Group, KeyScope, LinkedAccount, NewGroup, NewLinkedAccount, NewUser, User,
-    UserId, UserInvitation, UserKind, UserPatch,
+    AccountSubject, Delegation, ErasedUser, Group, KeyScope, LinkedAccount, NewGroup, NewLinkedAccount,
+    NewUser, User, UserId, UserInvitation, UserKind, UserPatch,
 };
 pub use via::Via;
 

@@ -176,6 +176,10 @@ pub struct Me {
     /// Whether Troupe itself signs MCP clients in with OAuth.
     #[serde(default)]
     pub issues_tokens: bool,
+    /// Whether the caller's key has restrictions.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    #[cfg_attr(test, ts(as = "Option<bool>", optional))]
+    pub is_restricted: bool,
 }
 
 /// Status of a node.

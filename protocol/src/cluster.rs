@@ -25,5 +25,6 @@ pub use placement::{
     LABEL_BYTES_MAX, NODE_LABELS_MAX, NodeLabels, Placement, PlacementChange, Placements, PlannedMove,
 };
 pub use status::{
-    ClusterStatus, ClusterWarning, LinkState, LinkStatus, LogStatus, MemberStatus, OutdatedMember,
+    ClusterStatus, ClusterWarning, Compactions, LinkState, LinkStatus, LogStatus, MemberStatus,
+    NodeCompaction, OutdatedMember,
 };

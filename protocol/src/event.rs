@@ -4,6 +4,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use utoipa::ToSchema;
 
+use crate::cluster::ClusterFormat;
 use crate::conversation::{ChatClientInfo, ProposedCall, ResultTable, ToolOffer, TurnStatus};
 use crate::document::Attachment;
 use crate::error::Problem;
@@ -12,6 +13,9 @@ use crate::language_model::ModelUsage;
 use crate::routing::Route;
 use crate::screen::ScreenContext;
 use crate::time::Timestamp;
+
+/// The most JSON that shares a record. Larger steps gain little from sharing one, and might not fit.
+const SHARED_STEPS_BYTES_MAX: usize = 32 * 1024;
 
 /// A step of a turn.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
@@ -196,6 +200,120 @@ impl FlowStep {
                 ..
             } => may_change.unwrap_or(!safe_to_repeat),
             _ => false,
+        }
+    }
+}
+
+/// Steps that were written together, as nodes store and replicate them. They share their key and IDs, which are half of a short step.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub struct StepsRecord {
+    #[serde(flatten)]
+    first: FlowEvent,
+    /// Since format 4; an earlier release would skip them.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    following: Vec<(Timestamp, FlowStep)>,
+}
+
+impl StepsRecord {
+    /// The records of consecutive steps of one turn, each with the position of its first step.
+    pub fn pack(steps: &[FlowEvent], format: ClusterFormat) -> Vec<(usize, Self)> {
+        let may_share = format >= ClusterFormat::V4 && fit_one_record(steps);
+        let mut records: Vec<(usize, Self)> = Vec::new();
+        for (position, event) in steps.iter().cloned().enumerate() {
+            match records.last_mut() {
+                Some((_, record)) if may_share && record.first.correlation_id == event.correlation_id => {
+                    record.following.push((event.at, event.step));
+                }
+                _ => records.push((
+                    position,
+                    Self {
+                        first: event,
+                        following: Vec::new(),
+                    },
+                )),
+            }
+        }
+        records
+    }
+
+    /// Its steps, oldest first.
+    pub fn unpack(self) -> Vec<FlowEvent> {
+        let Self { first, following } = self;
+        let following = following
+            .into_iter()
+            .map(|(at, step)| FlowEvent { at, step, ..first });
+        let mut steps: Vec<FlowEvent> = following.collect();
+        steps.insert(0, first);
+        steps
+    }
+}
+
+/// A following step lies three levels deeper than one with its own record, and the reader of JSON limits the depth.
+fn fit_one_record(steps: &[FlowEvent]) -> bool {
+    let json = serde_json::to_vec(&[[steps]]).unwrap_or_default();
+    json.len() <= SHARED_STEPS_BYTES_MAX && serde_json::from_slice::<Value>(&json).is_ok()
+}
+
+#[cfg(test)]
+mod tests {
+    #![allow(clippy::unwrap_used)]
+    use serde_json::json;
+
+    use super::*;
+
+    fn steps(result: &Value) -> Vec<FlowEvent> {
+        let step = |number: u32| FlowEvent {
+            correlation_id: CorrelationId(1),
+            conversation_id: ConversationId::from_ulid(ulid::Ulid(2)),
+            turn_id: TurnId::from_ulid(ulid::Ulid(3)),
+            at: Timestamp::from_unix_ms(number.into()),
+            step: FlowStep::McpResponseReady {
+                call: number,
+                result: result.clone(),
+                duration_ms: 4,
+                files: Vec::new(),
+                table: None,
+            },
+        };
+        (0..3).map(step).collect()
+    }
+
+    /// The positions of the records, which must give the steps back.
+    fn positions(steps: &[FlowEvent], format: ClusterFormat) -> Vec<usize> {
+        let (mut positions, mut read) = (Vec::new(), Vec::new());
+        for (position, record) in StepsRecord::pack(steps, format) {
+            let stored = serde_json::to_string(&record).unwrap();
+            read.extend(serde_json::from_str::<StepsRecord>(&stored).unwrap().unpack());
+            positions.push(position);
+        }
+        assert_eq!(read, steps);
+        positions
+    }
+
+    #[test]
+    fn steps_of_one_request_share_a_record() {
+        let mut steps = steps(&json!({ "sum": 0.5 }));
+        steps[1].step = FlowStep::ApprovalDecided;
+        assert_eq!(positions(&steps, ClusterFormat::V4), [0]);
+        steps[2].correlation_id = CorrelationId(5);
+        assert_eq!(positions(&steps, ClusterFormat::V4), [0, 2]);
+    }
+
+    #[test]
+    fn an_earlier_release_reads_each_step() {
+        let steps = steps(&json!("short"));
+        assert_eq!(positions(&steps, ClusterFormat::V3), [0, 1, 2]);
+        for (position, record) in StepsRecord::pack(&steps, ClusterFormat::V3) {
+            assert_eq!(json!(record), json!(steps[position]));
+        }
+    }
+
+    #[test]
+    fn large_or_deep_steps_have_their_own_records() {
+        let large = json!("x".repeat(SHARED_STEPS_BYTES_MAX / 2));
+        let deep = (0..125).fold(Value::Null, |inner, _| Value::Array(vec![inner]));
+        for result in [large, deep] {
+            assert_eq!(positions(&steps(&result), ClusterFormat::V4), [0, 1, 2]);
         }
     }
 }

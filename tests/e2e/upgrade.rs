@@ -291,3 +291,37 @@ async fn stored_servers_stay_where_they_ran_and_keep_their_files() {
         })
         .await;
 }
+
+#[tokio::test]
+#[ignore = "needs the released program: make test-upgrade"]
+async fn a_released_backup_with_a_passphrase_restores_into_a_new_cluster() {
+    // Only its owner can read a temporary file.
+    let passphrase = tempfile::NamedTempFile::new().expect("a temporary file");
+    std::fs::write(&passphrase, "correct horse battery").expect("a passphrase");
+    let passphrase = passphrase.path().to_str().expect("UTF-8");
+    let folder = tempfile::tempdir().expect("a temporary folder");
+    let backup = folder.path().join("released.backup");
+    let backup = backup.to_str().expect("UTF-8");
+    let old = ClusterOptions::default().program(released()).start(1).await;
+    let secret = json!({ "value": "a-token-that-must-survive" });
+    old.nodes[0].api.put("/api/v1/secrets/token", &secret).await.ok();
+    old.nodes[0]
+        .cli(&["backup", backup, "--passphrase-file", passphrase])
+        .await
+        .ok();
+
+    let new = troupe_tests::Node::start().await;
+    let verified = new.cli(&["backup", "verify", backup, "--json"]).await.json();
+    assert_eq!(verified["version"], RELEASED_VERSION, "{verified:#}");
+    assert_eq!(verified["contents"]["secrets"], 1, "{verified:#}");
+    let restore = [
+        "restore",
+        backup,
+        "--replace-everything",
+        "--passphrase-file",
+        passphrase,
+        "--json",
+    ];
+    let restored = new.cli(&restore).await.json();
+    assert_eq!(restored["with_secrets"], true, "{restored:#}");
+}

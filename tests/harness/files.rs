@@ -1,11 +1,34 @@
-//! Files as users upload them, valid and damaged.
+//! Files as users upload them, valid and damaged; and the search of a data folder.
 
 use std::fmt::Write as _;
+use std::io::ErrorKind;
+use std::path::{Path, PathBuf};
 
 use flate2::{Compress, Compression, FlushCompress};
 
 /// Lines of a page, below each other.
 const LINE_POINTS: u32 = 14;
+
+/// The files below a folder whose bytes contain an ASCII word. Follows no links and unpacks nothing. A running node may remove files
+/// meanwhile.
+pub fn files_containing(folder: &Path, word: &str) -> Vec<PathBuf> {
+    let mut found = Vec::new();
+    for entry in std::fs::read_dir(folder).into_iter().flatten().flatten() {
+        let path = entry.path();
+        match entry.file_type() {
+            Ok(kind) if kind.is_dir() => found.extend(files_containing(&path, word)),
+            Ok(kind) if kind.is_file() => match std::fs::read(&path) {
+                Ok(bytes) if String::from_utf8_lossy(&bytes).contains(word) => found.push(path),
+                Err(error) if error.kind() != ErrorKind::NotFound => {
+                    panic!("cannot read {}: {error}", path.display())
+                }
+                _ => {}
+            },
+            _ => {}
+        }
+    }
+    found
+}
 
 /// A PDF with these pages, each of a few lines of text.
 pub fn pdf(pages: &[String]) -> Vec<u8> {

@@ -106,7 +106,7 @@ resources:
 
 storage:
   # An upgrade cannot change size and className; docs/kubernetes.md says how to enlarge the volumes.
-  # Allow for the home folders of servers, and for the copies of other nodes' home folders.
+  # Allow for chats (docs/performance.md), the home folders of servers, and the copies of other nodes' home folders.
   size: 10Gi
   # Empty: the default class. Use local or block storage with ext4 or XFS, not NFS.
   className: ""

@@ -1,5 +1,5 @@
-//! Benchmarks for developers: `troupe bench gateway`, `cluster` and `company`. They start the running program again, as
-//! nodes and as servers, and measure it from outside.
+//! Benchmarks for developers: `troupe bench gateway`, `cluster`, `company` and `questions`. They start the running program again,
+//! as nodes and as servers, and measure it from outside.
 //!
 //! Each report compares its figures with goals, which it calls limits. No test and no step of CI fails because of a measured time.
 //!
@@ -9,6 +9,7 @@
 //! - [`gateway`]: a proxied call compared with a direct call and calls through plain proxies; memory, start, server restarts
 //! - [`cluster`]: links, writes, failover, proxied calls and idle load of clusters
 //! - [`company`]: thousands of people with their servers and chats, in a cluster that grows
+//! - [`questions`]: what a question takes on the disk, and what returns when it is deleted
 //! - [`fixture`]: the MCP server that is called; `target`: how a caller reaches it; `load`: concurrent callers
 //! - `node`: nodes of the benchmarks; `proxy`: the reverse proxies for comparison
 //! - [`report`]: figures, their limits, and text
@@ -20,6 +21,7 @@ pub mod gateway;
 mod load;
 mod node;
 mod proxy;
+pub mod questions;
 pub mod report;
 mod target;
 

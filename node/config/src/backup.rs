@@ -16,7 +16,7 @@ pub struct BackupConfig {
     pub files_max: Bounded<1, 10_000>,
     /// Whether backups contain the files of documents.
     pub documents: bool,
-    /// File with a passphrase with which another cluster can decrypt the secrets of the backups; empty: none.
+    /// File with a passphrase that encrypts the backups; empty: none.
     pub passphrase_file: String,
 }
 

@@ -3,7 +3,7 @@
 //! # Layout
 //! - this file: the settings themselves, one struct per section of `cluster.toml`;
 //! - `address`: the public address;
-//! - `cluster`, `documents`, `backup`, `call_records`, `console`: the sections of these names;
+//! - `cluster`, `documents`, `store`, `backup`, `call_records`, `console`: the sections of these names;
 //! - `bounded`: numbers with limits; `text`, `labels`: texts with a fixed form; `network`: addresses and address ranges;
 //! - `load`: precedence (flags, environment, file, default) and where the file is; `paths`: relative paths in the file;
 //! - `oauth`: authorization servers; `glazyr`: screens; `media`: speech, vision and embeddings;
@@ -29,6 +29,7 @@ mod network;
 mod oauth;
 mod paths;
 mod secrets;
+mod store;
 mod telemetry;
 #[cfg(test)]
 mod tests;
@@ -59,6 +60,7 @@ pub use media::{EmbeddingConfig, SpeechConfig, VisionConfig};
 pub use network::{Network, socket_address};
 pub use oauth::{OauthConfig, OwnServer, ProviderChoice};
 pub use secrets::{SecretSourceConfig, VaultLoginMethod};
+pub use store::StoreConfig;
 pub use telemetry::{Ratio, TelemetryConfig};
 pub use text::{ApiChoice, HttpUrl, JsonObject, LogFilter, NameChoice, SpokenLanguage};
 pub use tls::{AcmeConfig, TlsConfig};
@@ -111,6 +113,8 @@ pub struct Config {
     pub conversation: ConversationConfig,
     /// Documents.
     pub documents: DocumentsConfig,
+    /// The data folder.
+    pub store: StoreConfig,
     /// Scheduled backups.
     pub backup: BackupConfig,
     /// The audit log.

@@ -25,6 +25,7 @@ use troupe_bench::{
     company::{self, CompanyArgs},
     fixture::{self, FixtureArgs},
     gateway::{self, GatewayArgs},
+    questions::{self, QuestionsArgs},
     report::{Report, Section},
 };
 use troupe_client::error::CliError;
@@ -43,6 +44,8 @@ pub enum BenchCommand {
     Cluster(ClusterArgs),
     /// Measure a growing cluster with the people, servers and chats of a large company.
     Company(CompanyArgs),
+    /// Measure the disk space of questions, and how much of it returns when their chats are deleted.
+    Questions(QuestionsArgs),
     /// Measure accuracy and speed of tool search on queries with known answers.
     Routing(routing::RoutingArgs),
     /// Measure how often Troupe derives the right arguments of a tool call from a question.
@@ -61,6 +64,9 @@ pub async fn run(command: BenchCommand, output: Output) -> Result<ExitCode, CliE
         BenchCommand::Gateway(args) => show(gateway::run(&args, &progress).await.map_err(failed)?, output)?,
         BenchCommand::Cluster(args) => show(cluster::run(&args, &progress).await.map_err(failed)?, output)?,
         BenchCommand::Company(args) => show(company::run(&args, &progress).await.map_err(failed)?, output)?,
+        BenchCommand::Questions(args) => {
+            show(questions::run(&args, &progress).await.map_err(failed)?, output)?
+        }
         BenchCommand::Routing(args) => return routing::run(args, output).await,
         BenchCommand::Arguments(args) => return arguments::run(args, output).await,
         BenchCommand::Documents(args) => return documents::run(args, output).await,

@@ -10,7 +10,7 @@ use std::{
 use clap::Args;
 use http::{HeaderMap, HeaderValue};
 use serde_json::json;
-use troupe_backup::{Contents, Examined, examine, read_header};
+use troupe_backup::{Contents, Header, check_encrypted, examine, is_encrypted, open, read_header};
 use troupe_client::Target;
 use troupe_client::client::Client;
 use troupe_client::error::CliError;
@@ -19,7 +19,6 @@ use troupe_config::read_secret_file;
 use troupe_protocol::{
     access::SecretName,
     api::{BACKUP_KEY_HEADER, Restored},
-    time::Timestamp,
 };
 use troupe_secrets::vault::BackupKey;
 
@@ -38,8 +37,9 @@ pub struct BackupArgs {
     /// file.
     #[arg(long)]
     without_documents: bool,
-    /// File with a passphrase of at least 12 characters that lets another cluster restore the secrets [default: none;
-    /// only this cluster can restore the secrets].
+    /// File with a passphrase of at least 12 characters that encrypts the whole backup, and lets another cluster restore
+    /// the secrets. With `verify`, the passphrase lets Troupe check the contents too [default: none; only secrets are
+    /// encrypted].
     #[arg(long, value_name = "FILE")]
     passphrase_file: Option<PathBuf>,
 }
@@ -59,12 +59,12 @@ pub struct RestoreArgs {
     /// documents of the cluster.
     #[arg(long)]
     replace_everything: bool,
-    /// File with the passphrase that decrypts the secrets in a backup from another cluster. Use the passphrase of the
-    /// backup (`troupe backup --passphrase-file`) or of the other cluster's vault (vault.passphrase_file).
+    /// File with the passphrase of the backup (`troupe backup --passphrase-file`). For the secrets in an unencrypted
+    /// backup from another cluster, use the passphrase of that cluster's vault (vault.passphrase_file).
     #[arg(long, value_name = "FILE", conflicts_with = "key_file")]
     passphrase_file: Option<PathBuf>,
-    /// File with the key that decrypts the secrets in a backup from another cluster, instead of a passphrase. Use
-    /// cluster/identity.json from the data folder of a node in the other cluster.
+    /// File with the key that decrypts the secrets in an unencrypted backup from another cluster, instead of a passphrase. Use
+    /// cluster/identity.json from the data folder of a node in the other cluster, or vault.keys after a rotation of the key.
     #[arg(long, value_name = "FILE")]
     key_file: Option<PathBuf>,
 }
@@ -72,7 +72,7 @@ pub struct RestoreArgs {
 pub async fn run(target: &Target, args: BackupArgs, output: Output) -> Result<ExitCode, CliError> {
     match &args.verified {
         None => back_up(&Client::find(target)?, args, output).await,
-        Some(file) if args.is_verification() => verify(file, output),
+        Some(file) if args.is_verification() => verify(file, args.passphrase_file.as_deref(), output),
         Some(file) => Err(CliError::Usage(format!(
             "unexpected argument {}; to verify a backup, run `troupe backup verify FILE`",
             file.display()
@@ -85,7 +85,8 @@ async fn back_up(client: &Client, args: BackupArgs, output: Output) -> Result<Ex
         true => vec![("documents", "false".to_owned())],
         false => Vec::new(),
     };
-    let headers = key_header(args.passphrase_file.as_deref(), None)?;
+    let key = read_key(args.passphrase_file.as_deref(), None)?;
+    let headers = key_header(key.as_ref())?;
     let is_replaced = args.file.exists();
     let bytes = client
         .download(&["cluster", "backup"], &query, headers, &args.file)
@@ -93,20 +94,21 @@ async fn back_up(client: &Client, args: BackupArgs, output: Output) -> Result<Ex
     if is_replaced {
         output.note(&format!("replaced the earlier file {}", args.file.display()));
     }
-    let header = File::open(&args.file)
-        .ok()
-        .and_then(|file| read_header(file).ok());
-    let contents = header.and_then(|header| header.contents);
+    let encrypted = is_encrypted_file(&args.file);
+    if key.is_some() && !encrypted {
+        output.note("warning: only the secrets are encrypted, because the node runs an earlier release");
+    }
+    let contents = header_of(&args.file).and_then(|header| header.contents);
     if let Some(contents) = &contents {
         output.note(&contents_in_words(contents));
         if contents.secrets > 0 && args.passphrase_file.is_none() {
             output.note(
-                "to restore the secrets into another cluster, keep a copy of cluster/identity.json from the data folder, or \
-                 back up with --passphrase-file",
+                "to restore the secrets into another cluster, back up with --passphrase-file. A copy of cluster/identity.json \
+                 from the data folder works too, but not after `troupe secret rotate-key`",
             );
         }
     }
-    let mut answer = json!({ "file": args.file, "bytes": bytes });
+    let mut answer = json!({ "file": args.file, "bytes": bytes, "encrypted": encrypted });
     if let Some(contents) = contents {
         answer["contents"] = json!(contents);
     }
@@ -121,20 +123,30 @@ async fn back_up(client: &Client, args: BackupArgs, output: Output) -> Result<Ex
     Ok(ExitCode::SUCCESS)
 }
 
-fn verify(path: &Path, output: Output) -> Result<ExitCode, CliError> {
+fn verify(path: &Path, passphrase_file: Option<&Path>, output: Output) -> Result<ExitCode, CliError> {
     let failed = |error: String| CliError::Failed(format!("cannot verify {}: {error}", path.display()));
-    let mut file = File::open(path).map_err(|error| failed(error.to_string()))?;
-    let examined = examine(&mut file).map_err(|error| failed(error.to_string()))?;
-    let incomplete_homes = examined.incomplete_homes();
+    let file = File::open(path).map_err(|error| failed(error.to_string()))?;
+    let encrypted = is_encrypted(&file);
+    let key = read_key(passphrase_file.filter(|_| encrypted), None)?;
+    let contents_checked = !encrypted || key.is_some();
+    let (header, contents, incomplete_homes) = if contents_checked {
+        let mut backup = open(file, key.as_slice()).map_err(|error| failed(error.to_string()))?;
+        let examined = examine(&mut backup).map_err(|error| failed(error.to_string()))?;
+        let incomplete_homes = examined.incomplete_homes();
+        (examined.header, examined.contents, incomplete_homes)
+    } else {
+        let label = check_encrypted(&file).map_err(|error| failed(error.to_string()))?;
+        let contents = label.contents.unwrap_or_default();
+        (label, contents, Vec::new())
+    };
     if !incomplete_homes.is_empty() {
         let servers = incomplete_homes.join(", ");
         output.note(&format!(
             "warning: the home folders of these servers are missing or outdated: {servers}"
         ));
     }
-    let Examined { header, contents, .. } = examined;
     let origin = &header.origin;
-    let opens_with_passphrase = header.vault_key.is_some();
+    let opens_with_passphrase = encrypted || header.vault_key.is_some();
     let answer = json!({
         "file": path,
         "made_at": origin.made_at,
@@ -143,32 +155,32 @@ fn verify(path: &Path, output: Output) -> Result<ExitCode, CliError> {
         "cluster": origin.authority,
         "contents": contents,
         "opens_with_passphrase": opens_with_passphrase,
+        "encrypted": encrypted,
+        "contents_checked": contents_checked,
     });
+    let state = match contents_checked && incomplete_homes.is_empty() {
+        true => "a complete",
+        false => "an undamaged",
+    };
+    let made_at = answer["made_at"].as_str().unwrap_or_default().to_owned();
+    let passphrase = if !contents_checked {
+        "yes; not checked: the passphrase, the contents, and deliberate changes. To check these, add --passphrase-file"
+    } else if encrypted {
+        "yes; the whole backup is encrypted, and a restore needs the passphrase"
+    } else if opens_with_passphrase {
+        "yes; to restore the secrets in another cluster, use troupe restore --passphrase-file"
+    } else {
+        "none; to restore the secrets in another cluster, back up with --passphrase-file"
+    };
     output.show(answer, |_: serde_json::Value| {
         format!(
-            "{} is {} backup, created {} by Troupe {}\n{}\n{}",
+            "{} is {state} backup, created {made_at} by Troupe {}\n{}\npassphrase: {passphrase}",
             path.display(),
- if incomplete_homes.is_empty() { "a complete" } else { "an undamaged" },
-            time_in_words(origin.made_at),
             origin.version,
-            contents_in_words(&contents),
-            match opens_with_passphrase {
-                true =>
-                    "passphrase: yes; to restore the secrets in another cluster, use troupe restore --passphrase-file",
-                false =>
-                    "passphrase: none; to restore the secrets in another cluster, back up with \
-                    --passphrase-file",
-            }
+            contents_in_words(&contents)
         )
     })?;
     Ok(ExitCode::SUCCESS)
-}
-
-fn time_in_words(time: Timestamp) -> String {
-    serde_json::to_value(time)
-        .ok()
-        .and_then(|time| Some(time.as_str()?.to_owned()))
-        .unwrap_or_default()
 }
 
 fn contents_in_words(contents: &Contents) -> String {
@@ -204,7 +216,8 @@ pub async fn restore(client: &Client, args: RestoreArgs, output: Output) -> Resu
         ));
     }
     refuse_missing(&args.file)?;
-    let headers = key_header(args.passphrase_file.as_deref(), args.key_file.as_deref())?;
+    let key = read_key(args.passphrase_file.as_deref(), args.key_file.as_deref())?;
+    let headers = key_header(key.as_ref())?;
     let query = [("confirm", "replace-everything".to_owned())];
     let has_passphrase = has_passphrase(&args.file);
     let restored = client
@@ -225,8 +238,19 @@ pub async fn restore(client: &Client, args: RestoreArgs, output: Output) -> Resu
 }
 
 fn has_passphrase(backup: &Path) -> bool {
-    let header = File::open(backup).ok().and_then(|file| read_header(file).ok());
-    header.is_some_and(|header| header.vault_key.is_some())
+    is_encrypted_file(backup) || header_of(backup).is_some_and(|header| header.vault_key.is_some())
+}
+
+fn is_encrypted_file(backup: &Path) -> bool {
+    File::open(backup).is_ok_and(|file| is_encrypted(&file))
+}
+
+fn header_of(backup: &Path) -> Option<Header> {
+    let file = File::open(backup).ok()?;
+    match is_encrypted(&file) {
+        true => check_encrypted(&file).ok(),
+        false => read_header(file).ok(),
+    }
 }
 
 /// Why a restore without a key leaves out the secrets of another cluster.
@@ -308,10 +332,9 @@ fn purpose_in_words(secret: &SecretName) -> String {
     format!("   # {kind} {key} of server {server}")
 }
 
-/// The key for the secrets of a backup, in the form of the request header.
-fn key_header(passphrase_file: Option<&Path>, key_file: Option<&Path>) -> Result<HeaderMap, CliError> {
+/// The key for a backup or its secrets.
+fn read_key(passphrase_file: Option<&Path>, key_file: Option<&Path>) -> Result<Option<BackupKey>, CliError> {
     use secrecy::ExposeSecret;
-    let mut headers = HeaderMap::new();
     let key = match (passphrase_file, key_file) {
         (Some(file), _) => {
             let passphrase =
@@ -322,12 +345,21 @@ fn key_header(passphrase_file: Option<&Path>, key_file: Option<&Path>) -> Result
             let text = read_secret_file("--key-file", &file.to_string_lossy()).map_err(CliError::usage)?;
             BackupKey::of_key_file(text.expose_secret()).ok_or_else(|| {
                 CliError::Usage(format!(
-                    "{} (--key-file) contains no cluster key; use cluster/identity.json from the data folder of a node",
+                    "{} (--key-file) contains no cluster key; use cluster/identity.json from the data folder of a node. After a \
+                     rotation of the key, use vault.keys, which works only for a cluster without vault.passphrase_file",
                     file.display()
                 ))
             })?
         }
-        (None, None) => return Ok(headers),
+        (None, None) => return Ok(None),
+    };
+    Ok(Some(key))
+}
+
+fn key_header(key: Option<&BackupKey>) -> Result<HeaderMap, CliError> {
+    let mut headers = HeaderMap::new();
+    let Some(key) = key else {
+        return Ok(headers);
     };
     let mut value =
         HeaderValue::from_str(&key.to_text()).map_err(|error| CliError::Failed(error.to_string()))?;

@@ -137,8 +137,8 @@ enum Command {
     Event(event::EventCommand),
     /// Back up the whole cluster to one file, or verify a backup.
     ///
-    /// The file contains servers, users, keys, access rules, limits, secrets, conversations and documents. Protect the
-    /// file like the data folder: secrets are encrypted, but conversations and documents are not. `troupe backup verify
+    /// The file contains servers, users, keys, access rules, limits, secrets, conversations and documents. Without
+    /// --passphrase-file, only the secrets are encrypted, so protect the file like the data folder. `troupe backup verify
     /// FILE` checks an existing backup and needs no running node.
     Backup(backup::BackupArgs),
     /// Replace the data of the cluster with a backup.

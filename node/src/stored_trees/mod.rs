@@ -9,7 +9,7 @@ use troupe_adapters::openapi;
 use troupe_assistant::{conversation, documents, router, screen};
 use troupe_identity::access;
 use troupe_monitoring::{events, history};
-use troupe_policy::{approvals, audit, guards, kept};
+use troupe_policy::{approvals, audit, erasure, guards, kept};
 use troupe_protocol::id::NodeId;
 use troupe_secrets::vault;
 use troupe_store::{Store, StoreError};
@@ -37,6 +37,7 @@ pub fn open(store: &Store) -> Result<(), StoreError> {
     troupe_connections::upstream::open_trees(store);
     conversation::storage::ConversationTrees::open(store)?;
     documents::open_trees(store)?;
+    erasure::open_trees(store);
     events::open_trees(store);
     guards::open_trees(store);
     history::open_trees(store);

@@ -5,8 +5,8 @@
 //! - here: the life of a node: store, then cluster, then services, and back;
 //! - `cluster`: the node's membership; `services`: the actors that do its work;
 //! - `ports`, `settings`: the input of the actors; `error`: why a node does not start;
-//! - `routing`, `builtin`, `sealer`, `sources`: services that depend on several others; `media`: speech, vision and embeddings;
-//!   `documents`: parsing of files; `telemetry`: export of traces, metrics and logs.
+//! - `routing`, `builtin`, `sealer`, `sources`, `key_peers`: services that depend on several others;
+//!   `media`: speech, vision and embeddings; `documents`: parsing of files; `telemetry`: export of traces, metrics and logs.
 //!
 //! A start waits for the disk as little as possible: files that an earlier start has synced are not synced again, and
 //! the start is counted (`cluster/node.json`) while the store opens.
@@ -17,6 +17,7 @@ mod documents;
 mod embedded_model;
 mod error;
 mod introductions;
+mod key_peers;
 mod media;
 mod ports;
 mod routing;

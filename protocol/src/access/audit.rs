@@ -115,6 +115,10 @@ pub struct AuditVerification {
     /// Number of events in the chain.
     #[cfg_attr(test, ts(type = "number"))]
     pub entries: u64,
+    /// Number of events that an erasure has changed. The chain no longer protects their names and values.
+    #[serde(default)]
+    #[cfg_attr(test, ts(type = "number"))]
+    pub erased_entries: u64,
     /// Digest of the newest record; `null` for an empty chain.
     pub head: Option<String>,
     /// The newest altered or missing record, in words; `null` if the chain is intact.

@@ -305,6 +305,17 @@ pub struct SecretInfo {
     pub restarted: Vec<ServerName>,
 }
 
+/// The result of a rotation of the secrets' key. A node that was removed before may still have the values that it names and counts.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct SecretsKeyRotation {
+    /// Names of the secrets, except those of personal accounts.
+    pub secrets: Vec<SecretName>,
+    /// Number of secrets of personal accounts.
+    pub account_secrets: u64,
+    /// Number of secrets that are damaged, and therefore keep their former key.
+    pub damaged_secrets: u64,
+}
+
 /// The value of a header or variable as entered by a user: a literal, which is stored encrypted, or a template that
 /// refers to secrets (`Bearer ${secret:NAME}`).
 ///

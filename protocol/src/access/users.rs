@@ -149,6 +149,25 @@ impl UserId {
     }
 }
 
+/// What the erasure of a user has removed.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct ErasedUser {
+    /// Replaces the user's names in audit entries and call records.
+    pub pseudonym: String,
+    /// Number of conversations, including those of the OpenAI-compatible API.
+    pub chats: usize,
+    /// Number of documents.
+    pub documents: usize,
+    /// Number of accounts at servers.
+    pub accounts: usize,
+    /// Number of long calls and other kept results.
+    pub kept_results: usize,
+    /// Number of replicated audit entries that now have the pseudonym.
+    pub audit_entries: usize,
+    /// Nodes that still have local data of the user. They erase it when they can.
+    pub unfinished_nodes: Vec<String>,
+}
+
 /// Request for a new user.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[cfg_attr(test, derive(ts_rs::TS), ts(export))]

@@ -34,6 +34,26 @@ pub struct LogStatus {
     pub voters: u32,
 }
 
+/// The result of the compaction of all nodes.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct Compactions {
+    /// The nodes, in the order of their turns.
+    pub nodes: Vec<NodeCompaction>,
+}
+
+/// The result of a node's compaction.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct NodeCompaction {
+    /// Name of the node.
+    pub node_name: String,
+    /// Size of the database before the compaction.
+    pub bytes_before: u64,
+    /// Size of the database after the compaction.
+    pub bytes_after: u64,
+    /// How long writes on the node waited, in milliseconds.
+    pub write_pause_ms: u64,
+}
+
 /// State of a connection to another node.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[cfg_attr(test, derive(ts_rs::TS), ts(export))]

@@ -26,6 +26,21 @@ async fn the_connections_of_personal_accounts_spread_over_the_nodes() {
     assert!(of_one > 90 && of_three < 70, "{report}");
 }
 
+#[tokio::test]
+async fn the_benchmark_of_questions_measures_each_stage() {
+    let mut command = troupe_testbed::node::clean_command(binary::path());
+    let arguments = ["bench", "questions", "--json", "--questions", "20"];
+    let printed = command.args(arguments).output().await.unwrap();
+    assert!(
+        printed.status.success(),
+        "{}",
+        String::from_utf8_lossy(&printed.stderr)
+    );
+    let report: Value = serde_json::from_slice(&printed.stdout).unwrap();
+    let is_measured = |stage: usize| report["stages"][stage]["question_kb"].as_f64() > Some(0.0);
+    assert!((0..4).all(is_measured), "{report}");
+}
+
 async fn add_user(node: &Node, name: &str) -> Api {
     node.api
         .post("/api/v1/users", &json!({ "name": name }))

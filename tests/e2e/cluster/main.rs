@@ -7,6 +7,7 @@ mod departures;
 mod discovery;
 mod disks;
 mod distances;
+mod erasure;
 mod faults;
 mod homes;
 mod join;

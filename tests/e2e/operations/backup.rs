@@ -19,6 +19,10 @@ const HANDBOOK: &str = "The harbour master keeps the spare anchor in the red she
 async fn plant(node: &Node, file: &Path) {
     let value = json!({ "value": TOKEN });
     node.api.put("/api/v1/secrets/token", &value).await.ok();
+    use_token(node, file).await;
+}
+
+async fn use_token(node: &Node, file: &Path) {
     let script = format!("printf %s \"$TOKEN\" > {}; exec sleep 600", file.display());
     let server = json!({
         "name": "keeper", "command": "sh", "args": ["-c", script], "env": { "TOKEN": "${secret:token}" },
@@ -204,8 +208,142 @@ async fn a_document_without_its_file_fails_with_a_reason() {
         "{failed:#}"
     );
     // In its own cluster, the file is still there.
-    old.cli(&["restore", backup, "--replace-everything"]).await.ok();
+    old.cli(&arguments).await.ok();
     wait_document(&old.api, &document, "ready").await;
+}
+
+fn holds(file: &str, word: &str) -> bool {
+    String::from_utf8_lossy(&std::fs::read(file).expect("a file")).contains(word)
+}
+
+#[tokio::test]
+async fn a_backup_with_a_passphrase_shows_nothing_and_restores_into_another_cluster() {
+    const WORD: &str = "quillwort";
+    let folder = tempfile::tempdir().expect("a temporary folder");
+    let paths = ["clear", "encrypted", "damaged", "right", "wrong"].map(|name| folder.path().join(name));
+    let [clear, backup, damaged, right, wrong] = paths.each_ref().map(|path| utf8(path));
+    private_file(Path::new(right), "correct horse battery");
+    private_file(Path::new(wrong), "another horse battery");
+    let old = Node::start().await;
+    old.api
+        .put("/api/v1/secrets/token", &json!({ "value": TOKEN }))
+        .await
+        .ok();
+    let document = add_document(&old.api).await;
+    let chat = old.api.post("/api/v1/conversations", &json!({})).await.ok();
+    let chat = format!("/api/v1/conversations/{}", chat["id"].as_str().expect("an id"));
+    old.api
+        .post(&format!("{chat}/messages"), &json!({ "text": WORD }))
+        .await
+        .ok();
+    eventually("the chat in a backup", SETTLED_WITHIN, async || {
+        old.cli(&["backup", clear]).await.ok();
+        holds(clear, WORD).then_some(())
+    })
+    .await;
+    let written = old
+        .cli(&["backup", backup, "--passphrase-file", right, "--json"])
+        .await
+        .json();
+    assert_eq!(written["contents"]["documents"], 1, "{written:#}");
+    for word in [WORD, "red shed", "handbook.txt"] {
+        assert!(holds(clear, word) && !holds(backup, word), "{word}");
+    }
+
+    let said = old.cli(&["backup", "verify", backup]).await.ok();
+    assert!(
+        said.contains("undamaged") && said.contains("not checked"),
+        "{said}"
+    );
+    let verified = old
+        .cli(&["backup", "verify", backup, "--passphrase-file", right, "--json"])
+        .await
+        .json();
+    assert_eq!(verified["contents"]["documents"], 1, "{verified:#}");
+    let label = old.cli(&["backup", "verify", backup, "--json"]).await.json();
+    for field in ["node", "cluster", "contents"] {
+        assert_eq!(label[field], verified[field], "{field}");
+    }
+    let mut bytes = std::fs::read(backup).expect("the backup");
+    let middle = bytes.len() / 2;
+    bytes[middle] ^= 1;
+    std::fs::write(damaged, bytes).expect("a file");
+    let said = old.cli(&["backup", "verify", damaged]).await.failed();
+    assert!(said.contains("the file is damaged"), "{said}");
+
+    let new = Node::start().await;
+    let restore = |file, passphrase| {
+        [
+            "restore",
+            file,
+            "--replace-everything",
+            "--passphrase-file",
+            passphrase,
+        ]
+    };
+    let said = new.cli(&restore(damaged, right)).await.failed();
+    assert!(said.contains("the file is damaged"), "{said}");
+    let said = new.cli(&restore(backup, wrong)).await.failed();
+    assert!(said.contains("missing or wrong"), "{said}");
+    let said = new
+        .cli(&["restore", backup, "--replace-everything"])
+        .await
+        .failed();
+    assert!(said.contains("missing or wrong"), "{said}");
+    let said = new.cli(&restore(backup, right)).await.ok();
+    assert!(!said.contains("troupe secret set"), "{said}");
+    let api = new.api.with_key(Some(&old.key));
+    wait_document(&api, &document, "ready").await;
+    eventually("the restored chat", SETTLED_WITHIN, async || {
+        api.try_get(&chat).await?.to_string().contains(WORD).then_some(())
+    })
+    .await;
+}
+
+#[tokio::test]
+async fn a_node_encrypts_its_scheduled_backups_and_restores_them_with_its_own_passphrase() {
+    let folder = tempfile::tempdir().expect("a temporary folder");
+    let passphrase = folder.path().join("passphrase");
+    private_file(&passphrase, "correct horse battery");
+    let node = NodeOptions::default()
+        .environment("TROUPE_BACKUP_FOLDER", utf8(folder.path()))
+        .environment("TROUPE_BACKUP_PASSPHRASE_FILE", utf8(&passphrase))
+        .start()
+        .await;
+    let backup = eventually("a backup", SETTLED_WITHIN, async || {
+        let mut files = std::fs::read_dir(folder.path()).ok()?.flatten();
+        let file = files.find(|file| file.file_name().to_string_lossy().starts_with("troupe-"))?;
+        Some(file.path())
+    })
+    .await;
+    let verified = node
+        .cli(&["backup", "verify", utf8(&backup), "--json"])
+        .await
+        .json();
+    assert_eq!(verified["encrypted"], true, "{verified:#}");
+    assert_eq!(verified["contents_checked"], false, "{verified:#}");
+    node.cli(&["restore", utf8(&backup), "--replace-everything"])
+        .await
+        .ok();
+}
+
+#[tokio::test]
+async fn a_backup_whose_passphrase_seals_only_the_key_still_restores() {
+    let backup = concat!(env!("CARGO_MANIFEST_DIR"), "/data_folders/sealed-key.backup");
+    let folder = tempfile::tempdir().expect("a temporary folder");
+    let passphrase = folder.path().join("passphrase");
+    private_file(&passphrase, "correct horse battery");
+    let node = Node::start().await;
+    let verified = node.cli(&["backup", "verify", backup, "--json"]).await.json();
+    assert_eq!(verified["encrypted"], false, "{verified:#}");
+    assert_eq!(verified["opens_with_passphrase"], true, "{verified:#}");
+    let restore = ["restore", backup, "--replace-everything", "--json"];
+    let restored = node.cli(&restore).await.json();
+    assert_eq!(restored["secrets_to_set"], json!(["token"]), "{restored:#}");
+    let restore = [&restore[..], &["--passphrase-file", utf8(&passphrase)]].concat();
+    let restored = node.cli(&restore).await.json();
+    assert_eq!(restored["with_secrets"], true, "{restored:#}");
+    use_token(&node, &folder.path().join("used")).await;
 }
 
 fn private_file(path: &Path, content: &str) {

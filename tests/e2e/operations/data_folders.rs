@@ -1,4 +1,4 @@
-//! Data folders of earlier versions open whole. `tests/data_folders/README.md` says how to add one.
+//! Data folders of earlier versions open and compact whole. `tests/data_folders/README.md` says how to add one.
 
 mod people;
 
@@ -56,6 +56,8 @@ async fn a_node_opens_the_data_folder_of_every_earlier_version() {
         let mut node = options.create();
         node.use_key(expected["admin_key"].as_str().expect("a key"));
         node.start_again().await;
+        is_as_expected(&node, &expected).await;
+        node.cli(&["node", "compact"]).await.ok();
         is_as_expected(&node, &expected).await;
         if expected.get("reads").is_some() {
             people::are_as_expected(&node, &expected).await;

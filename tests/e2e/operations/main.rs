@@ -2,11 +2,13 @@
 
 mod backup;
 mod cli;
+mod compaction;
 mod data_folders;
 mod demo;
 mod disk_full;
 mod first_run;
 mod help;
+mod key_rotation;
 mod kills;
 mod log;
 mod missing_models;

@@ -10,12 +10,13 @@
 //! - [`approvals`]: calls that a person has to approve; [`guards`]: checks of calls and results
 //! - [`kept`]: long calls, and results that are read later
 //! - `gate`: applies rules, approvals, guards and limits to a call, and counts it
-//! - [`call_records`]: who called what; [`audit`]: who changed what
+//! - [`call_records`]: who called what; [`audit`]: who changed what; [`erasure`]: whose data is being erased
 
 pub mod approvals;
 pub mod audit;
 mod call;
 pub mod call_records;
+pub mod erasure;
 mod gate;
 pub mod guards;
 pub mod kept;

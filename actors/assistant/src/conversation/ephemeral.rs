@@ -248,7 +248,7 @@ impl ConversationsHandle {
     }
 
     /// Deletes the expired conversations of this kind that this node owns. Returns whether more remain.
-    pub(super) async fn sweep(&self, kind: ConversationKind, now: Timestamp) -> bool {
+    pub async fn sweep(&self, kind: ConversationKind, now: Timestamp) -> bool {
         if self.kept_for(kind).is_none() {
             return false;
         }

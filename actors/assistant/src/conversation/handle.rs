@@ -292,6 +292,22 @@ impl ConversationsHandle {
         Ok(summaries)
     }
 
+    /// The principal's conversations of every kind.
+    ///
+    /// # Errors
+    /// When the store cannot be read.
+    pub fn all_of(&self, principal: &Principal) -> Result<Vec<ConversationId>, ConversationError> {
+        let mut ids = Vec::new();
+        for owner in Owner::all_of(principal) {
+            for kind in ConversationKind::ALL {
+                for record in self.shared.trees.index.of_owner(&owner, kind) {
+                    ids.push(record?.summary.id);
+                }
+            }
+        }
+        Ok(ids)
+    }
+
     /// Changes title or pin. That saves a conversation which a single question has opened.
     ///
     /// # Errors

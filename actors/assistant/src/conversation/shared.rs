@@ -126,7 +126,8 @@ impl ConversationContext {
         supervisor: SupervisorHandle,
         keeper: Mailbox<KeeperMessage>,
     ) -> Result<Self, StoreError> {
-        let trees = ConversationTrees::open(&services.store)?;
+        let mut trees = ConversationTrees::open(&services.store)?;
+        trees.cluster = Some(services.cluster.clone());
         let feed = trees.follow();
         Ok(Self {
             system: system.clone(),

@@ -353,9 +353,17 @@ impl Files {
     /// # Errors
     /// When the disk fails.
     pub async fn sweep(&self, needed: &HashSet<BlobId>) -> Result<Option<Duration>, StoreError> {
+        let here = self.listed()?;
+        self.remove_unneeded(here.into_iter(), needed).await
+    }
+
+    /// The blobs that this node has or is writing.
+    ///
+    /// # Errors
+    /// When the store cannot be read.
+    pub fn listed(&self) -> Result<HashSet<BlobId>, StoreError> {
         let here: Vec<String> = self.0.here.keys().collect::<Result<_, _>>()?;
-        let here = here.iter().filter_map(|id| id.parse::<BlobId>().ok());
-        self.remove_unneeded(here, needed).await
+        Ok(here.iter().filter_map(|id| id.parse().ok()).collect())
     }
 
     /// As [`sweep`](Self::sweep), for files that are in no list: a crash or an earlier version left them behind.

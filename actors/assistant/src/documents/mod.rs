@@ -262,6 +262,26 @@ impl Documents {
     }
 }
 
+impl DocumentsHandle {
+    /// Removes the expired documents that are assigned to this node, ahead of the timer.
+    pub async fn remove_expired(&self, now: Timestamp) {
+        remove_passed(&self.shared, now).await;
+    }
+
+    /// The files on this node that no document needs, and that the actor has not removed yet. Blocks.
+    ///
+    /// # Errors
+    /// When the store cannot be read.
+    pub fn unneeded_files(&self) -> Result<HashSet<BlobId>, StoreError> {
+        let mut files = self.shared.tools.files.listed()?;
+        let (documents, _) = self.shared.tools.trees.read()?;
+        for id in documents.iter().flat_map(DocumentRecord::blobs) {
+            files.remove(id);
+        }
+        Ok(files)
+    }
+}
+
 /// Removes expired documents that are assigned to this node.
 async fn remove_passed(shared: &DocumentsContext, now: Timestamp) {
     let view = shared.view.load_full();

@@ -1,11 +1,18 @@
 //! When this node replaces its log by a snapshot.
 //!
 //! A snapshot writes the whole state. So the log must have grown by half of the last snapshot's size, which limits what snapshots write
-//! to twice what the log writes.
+//! to twice what the log writes. A compaction on request removes all entries, because they hold deleted data.
 
 use std::time::Duration;
 
+use troupe_runtime::Deadline;
+use troupe_store::StoreError;
+
 use super::core::Core;
+use super::error::LogError;
+use super::forward;
+use super::machine::number;
+use super::raft::Metrics;
 
 const LOOK_EVERY: Duration = Duration::from_secs(1);
 /// Entries of this size are worth a snapshot, however few they are.
@@ -14,6 +21,9 @@ const WORTH_BYTES: u64 = 64 * 1024 * 1024;
 const SMALL_SNAPSHOT_BYTES: u64 = 1024 * 1024;
 /// What an entry counts for at least: the size of entries from before the start is not known.
 const ENTRY_BYTES_MIN: u64 = 256;
+const PROGRESS_LOOK_EVERY: Duration = Duration::from_millis(100);
+/// How long a leader keeps entries for a member that is up and lacks them. Afterwards that member gets the snapshot.
+const LAGGARDS_AWAITED: Duration = Duration::from_secs(10);
 
 /// What the log has gained since the last snapshot.
 #[derive(Debug, Clone, Copy)]
@@ -62,6 +72,52 @@ pub(super) async fn run(core: &Core) {
             () = tokio::time::sleep(LOOK_EVERY) => {}
         }
     }
+}
+
+/// See [`LogHandle::compact`](super::LogHandle::compact).
+pub(super) async fn compact(core: &Core, deadline: Deadline) -> Result<(), LogError> {
+    let entries = forward::linearize(core, deadline).await?;
+    core.receiver.give_up().await;
+    let laggards = Deadline::within(LAGGARDS_AWAITED);
+    while !deadline.is_over() {
+        let raft = core.raft();
+        let metrics = raft.metrics().borrow().clone();
+        // openraft ignores a request while it builds an earlier snapshot, so each look repeats it.
+        if number(metrics.snapshot.as_ref()) < entries {
+            raft.trigger()
+                .snapshot()
+                .await
+                .map_err(|error| core.fatal(error))?;
+        } else if number(metrics.purged.as_ref()) >= entries {
+            return Ok(());
+        } else if laggards.is_over() || !has_laggards(core, &metrics, entries) {
+            raft.trigger()
+                .purge_log(entries - 1)
+                .await
+                .map_err(|error| core.fatal(error))?;
+        }
+        tokio::time::sleep(PROGRESS_LOOK_EVERY).await;
+    }
+    Err(LogError::NotCompacted)
+}
+
+fn has_laggards(core: &Core, metrics: &Metrics, entries: u64) -> bool {
+    let membership = core.membership();
+    let mut members = metrics.replication.iter().flatten();
+    members.any(|(node, matched)| membership.is_alive(node.0) && number(matched.as_ref()) < entries)
+}
+
+/// See [`LogHandle::state_bytes`](super::LogHandle::state_bytes).
+pub(super) async fn state_bytes(core: &Core) -> Result<u64, LogError> {
+    let machine = core.machine.clone();
+    let counted = tokio::task::spawn_blocking(move || -> Result<u64, StoreError> {
+        let (mut state, mut bytes) = (machine.behold().1?, 0);
+        while let Some(chunk) = state.next_chunk()? {
+            bytes += chunk.len() as u64;
+        }
+        Ok(bytes)
+    });
+    Ok(counted.await.map_err(|error| core.fatal(error))??)
 }
 
 #[cfg(test)]

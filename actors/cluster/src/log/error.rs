@@ -78,6 +78,9 @@ pub enum LogError {
     /// The leader's state did not get to a node whose own state differs.
     #[error("the leader's state could not be transferred: {reason}")]
     StateTransfer { reason: String },
+    /// The snapshot or the removal of entries took too long.
+    #[error("the replicated log was not compacted in time; retry later")]
+    NotCompacted,
     /// The records cannot be read or written.
     #[error(transparent)]
     Store(#[from] StoreError),
@@ -104,6 +107,7 @@ impl Coded for LogError {
             Self::Stopped { .. } | Self::StateDiffers { .. } => Code::StoreUnavailable,
             Self::StateTransfer { .. } => Code::NodeUnreachable,
             Self::Misunderstood { .. } => Code::WireVersionUnsupported,
+            Self::NotCompacted => Code::DeadlineExceeded,
             Self::Store(error) => error.code(),
             Self::Backup { .. } => Code::BackupInvalid,
         }

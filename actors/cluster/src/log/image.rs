@@ -8,7 +8,7 @@
 //! Numbers are little-endian. The checksum at the end detects a truncated, extended or changed file.
 //!
 //! In format 1, each chunk holds records as the store's snapshots produce them. In format 2, the first byte of a chunk says
-//! what it holds (`troupe_backup`).
+//! what it holds (`troupe_backup`). The number 3 marks an encrypted backup, which is no image.
 
 use std::io::{self, Read, Write};
 

@@ -272,6 +272,22 @@ impl LogHandle {
         }
     }
 
+    /// Replaces all entries that were acknowledged so far with a new snapshot. A member that lacks some of them gets the snapshot.
+    ///
+    /// # Errors
+    /// When no majority can be reached, or at the deadline.
+    pub async fn compact(&self, deadline: Deadline) -> Result<(), LogError> {
+        compaction::compact(&self.core, deadline).await
+    }
+
+    /// The size that a snapshot would have. Reads all records.
+    ///
+    /// # Errors
+    /// When they cannot be read.
+    pub async fn state_bytes(&self) -> Result<u64, LogError> {
+        compaction::state_bytes(&self.core).await
+    }
+
     /// Writes all records as they are at one position of the log, while everything goes on. What this node has applied is
     /// what is written; [`linearize`](Self::linearize) first to have all that was acknowledged. `authority` names the cluster.
     ///

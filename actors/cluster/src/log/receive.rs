@@ -40,6 +40,11 @@ impl Drop for Receiving {
 }
 
 impl Receiver {
+    /// Removes a snapshot that was received in part. A leader that still sends it begins again.
+    pub(super) async fn give_up(&self) {
+        *self.receiving.lock().await = None;
+    }
+
     /// Takes the next part.
     pub(super) async fn part(
         &self,

@@ -188,6 +188,11 @@ impl Database {
         })
     }
 
+    /// Rewrites the file and empties its write-ahead log: both keep the bytes of removed rows.
+    pub fn vacuum(&mut self) -> Result<(), HistoryError> {
+        self.with(|connection, _| connection.execute_batch("VACUUM; PRAGMA wal_checkpoint(TRUNCATE)"))
+    }
+
     /// Removes old steps, now and then.
     pub fn prune(&mut self, now_s: i64) -> Result<(), HistoryError> {
         if self.pruned_at_s.abs_diff(now_s) < PRUNE_EVERY_S {

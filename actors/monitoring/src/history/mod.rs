@@ -310,6 +310,14 @@ impl HistoryHandle {
         Ok(())
     }
 
+    /// Removes the bytes of deleted rows from the disk.
+    ///
+    /// # Errors
+    /// When the disk fails.
+    pub async fn vacuum(&self) -> Result<(), HistoryError> {
+        self.with(|stored| stored.database.vacuum()).await
+    }
+
     /// Works on the database, on a thread that may wait for the disk.
     async fn with<T: Send + 'static>(
         &self,

@@ -29,8 +29,9 @@ mod report;
 mod shared;
 mod wire;
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::sync::{Arc, Weak};
+use std::time::SystemTime;
 
 use troupe_connections::upstream::Homes;
 use troupe_protocol::api::Warning;
@@ -97,6 +98,40 @@ impl PlacementHandle {
             .ok_or_else(|| PlacementError::NotPlaced(name.clone()))
     }
 
+    /// Deletes expired belongings and renews the copies of changed homes, ahead of the timers.
+    ///
+    /// # Errors
+    /// When this node's disk fails, or no majority takes the change.
+    pub async fn sweep(&self) -> Result<(), PlacementError> {
+        let (servers, mut copies) = (self.sandboxed_servers(), Vec::new());
+        for name in &servers {
+            copies.push(self.0.hasten_copy(name));
+        }
+        futures::future::join_all(copies).await;
+        home::expiry::delete_expired(&self.0).await
+    }
+
+    /// The archives of homes that this node is going to remove. Blocks.
+    pub fn outdated_copies(&self) -> Vec<PathBuf> {
+        let servers = self.sandboxed_servers();
+        servers
+            .iter()
+            .flat_map(|name| self.0.outdated_copies(name))
+            .collect()
+    }
+
+    fn sandboxed_servers(&self) -> Vec<ServerName> {
+        let (membership, registry) = (self.0.cluster.membership(), self.0.registry.view());
+        let mut servers = Vec::new();
+        for (server, _) in membership.placements.iter() {
+            let entry = registry
+                .entry(server)
+                .filter(|entry| entry.operation.sandbox.is_some());
+            servers.extend(entry.map(|entry| entry.name.clone()));
+        }
+        servers
+    }
+
     /// The private home folders as they are now, for a backup.
     ///
     /// # Errors
@@ -115,6 +150,19 @@ impl PlacementHandle {
         archive: Option<&Path>,
     ) -> Result<(), PlacementError> {
         self.0.restore_home(saved, archive).await
+    }
+
+    /// Removes the private homes of these identities from this node, and the archives with them, except those made from `spared_from`
+    /// on. Returns false while a server's only copy has such a home: its holder replaces the copy, and a later call removes it.
+    ///
+    /// # Errors
+    /// When this node's disk fails, or no majority takes a change.
+    pub async fn erase_homes(
+        &self,
+        identities: &[String],
+        spared_from: Option<SystemTime>,
+    ) -> Result<bool, PlacementError> {
+        self.0.erase_homes(identities, spared_from).await
     }
 
     /// Waits until the servers on nodes that are up have their restored files.

@@ -42,7 +42,7 @@ pub(crate) fn failed(error: StoreError) -> RegistryError {
     RegistryError::store(&error)
 }
 
-fn account_in(record: &LooseRecord) -> Option<(&str, &str)> {
+pub(crate) fn account_in(record: &LooseRecord) -> Option<(&str, &str)> {
     account_of(secret_in(record)?)
 }
 

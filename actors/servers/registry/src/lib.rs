@@ -24,6 +24,7 @@ mod account_origin;
 mod answer_within;
 mod belongings;
 mod draft;
+mod erasure;
 mod error;
 pub mod import;
 pub mod install;

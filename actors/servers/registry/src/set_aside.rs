@@ -182,6 +182,22 @@ impl SetAsideTree {
         Ok(items)
     }
 
+    /// Removes some records of any summary.
+    pub(crate) fn remove_items(
+        &self,
+        batch: &mut RecordBatch,
+        mut is_removed: impl FnMut(&LooseRecord) -> bool,
+    ) -> Result<(), StoreError> {
+        for record in self.tree.scan_prefix("item/") {
+            if let (key, Record::Item(item)) = record?
+                && is_removed(&item)
+            {
+                self.tree.remove_into(batch, &key);
+            }
+        }
+        Ok(())
+    }
+
     /// Deletes what is older than seven days.
     ///
     /// # Errors

@@ -1,8 +1,7 @@
 //! What is in a backup.
 
 use std::collections::HashSet;
-use std::fs::File;
-use std::io::Seek;
+use std::io::{Read, Seek};
 
 use sha2::{Digest, Sha256};
 use troupe_assistant::documents;
@@ -100,17 +99,17 @@ impl Examined {
 ///
 /// # Errors
 /// When the file is no backup, was written by a later release, is damaged or incomplete.
-pub fn examine(backup: &mut File) -> Result<Examined, BackupError> {
+pub fn examine(backup: &mut (impl Read + Seek)) -> Result<Examined, BackupError> {
     examine_with(backup, |_, _| Ok(()))
 }
 
 /// As [`examine`], with a further check of each record.
 pub(super) fn examine_with(
-    backup: &mut File,
+    backup: &mut (impl Read + Seek),
     check: impl Fn(&Header, &RecordChange) -> Result<(), BackupError>,
 ) -> Result<Examined, BackupError> {
     backup.rewind()?;
-    let mut reader = BackupReader::begin(&*backup)?;
+    let mut reader = BackupReader::begin(&mut *backup)?;
     let header = reader.header().clone();
     let mut census = Census::default();
     let mut files = FileCheck::default();

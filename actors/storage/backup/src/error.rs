@@ -41,9 +41,17 @@ pub enum BackupError {
     #[error(
         "the key or passphrase does not decrypt the secrets of this backup, so nothing was restored. Use the \
          passphrase of the backup or of the old vault (--passphrase-file), or cluster/identity.json of an \
-         old node (--key-file)"
+         old node (--key-file). After a rotation of the key, use the passphrase of the backup, or vault.keys \
+         of an old node"
     )]
     KeyWrong,
+    /// The backup is encrypted, and no key is its passphrase.
+    #[error(
+        "the backup is encrypted, and the passphrase is missing or wrong. Use the passphrase with which the \
+         backup was created (--passphrase-file). Its own cluster needs the passphrase too, and --key-file \
+         cannot replace it"
+    )]
+    PassphraseNeeded,
     /// The file cannot be read or written.
     #[error("access to the backup file failed ({0})")]
     Io(#[from] io::Error),
@@ -77,6 +85,15 @@ pub enum BackupError {
 impl From<ImageError> for BackupError {
     fn from(error: ImageError) -> Self {
         match error {
+            // How a decryption reports changed or missing content.
+            ImageError::Io(error)
+                if matches!(
+                    error.kind(),
+                    io::ErrorKind::InvalidData | io::ErrorKind::UnexpectedEof
+                ) =>
+            {
+                Self::Invalid(format!("the file is damaged ({error})"))
+            }
             ImageError::Io(error) => Self::Io(error),
             error => Self::Invalid(error.to_string()),
         }
@@ -87,7 +104,7 @@ impl Coded for BackupError {
     fn code(&self) -> Code {
         match self {
             Self::Invalid(_) | Self::TooNew { .. } | Self::NodesTooOld { .. } => Code::BackupInvalid,
-            Self::KeyWrong => Code::InvalidField,
+            Self::KeyWrong | Self::PassphraseNeeded => Code::InvalidField,
             Self::Io(_) => Code::StoreUnavailable,
             Self::Internal | Self::Cancelled => Code::Internal,
             Self::Ask(error) => error.code(),

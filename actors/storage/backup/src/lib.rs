@@ -7,6 +7,7 @@
 //! # Layout
 //! - here: [`Backups`], with which the rest of the node makes and restores them
 //! - `file`: the format; `contents`: reading all of a backup, and saying what is in it; needs no node
+//! - `encryption`: what surrounds a backup that has a passphrase
 //! - `write`, `restore`: the two directions; `schedule`: regular backups in a folder
 //! - `actor`: what outlives a request
 //! - `error`: what can go wrong
@@ -15,6 +16,7 @@
 
 pub mod actor;
 mod contents;
+mod encryption;
 mod error;
 mod file;
 mod restore;
@@ -31,6 +33,7 @@ use troupe_store::Store;
 
 pub use actor::{BackupsHandle, BackupsMessage, LastBackup, actor};
 pub use contents::{Examined, examine};
+pub use encryption::{Opened, check_encrypted, is_encrypted, open};
 pub use error::BackupError;
 pub use file::{Contents, Header, read_header};
 pub use restore::{RestoreRequest, RestoreSummary};

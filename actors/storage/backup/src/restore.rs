@@ -22,6 +22,7 @@ use troupe_store::replicated::{RecordChange, chunk_of_records, records_of_chunk}
 use troupe_store::{BlobId, BlobWriter, Blobs, Store, files};
 
 use crate::contents::{Examined, examine_with};
+use crate::encryption::{Opened, open};
 use crate::error::BackupError;
 use crate::file::{BackupReader, Header, Part};
 use crate::{Backups, in_background};
@@ -42,6 +43,8 @@ const NEVER_RESTORED: &[&str] = &[
     "kept_results",
     // Their files are not in the backup.
     "set_aside",
+    // The nodes of this cluster are still at work on them. A restored user is erased only by a new request.
+    troupe_policy::erasure::TREE,
     // They tell of this cluster's nodes, and of the restore itself.
     "events",
     "event_states",
@@ -64,9 +67,9 @@ pub struct RestoreRequest {
     pub backup: File,
     /// Who restores: this principal's key stays.
     pub by: Principal,
-    /// A key that was given to open the secrets.
+    /// A key that was given to open the backup or its secrets.
     pub given_key: Option<BackupKey>,
-    /// Keys of this node that may open the secrets too.
+    /// Keys of this node that may open them too.
     pub own_keys: Vec<BackupKey>,
     /// How long it may take.
     pub within: Duration,
@@ -101,22 +104,23 @@ impl Backups {
     /// When the backup cannot be used, the given key does not open its secrets, or a write fails.
     pub async fn restore(&self, request: RestoreRequest) -> Result<RestoreSummary, BackupError> {
         let deadline = Deadline::within(request.within);
-        let (store, mut backup) = (self.store.clone(), request.backup);
+        let (store, file) = (self.store.clone(), request.backup);
+        let is_given = request.given_key.is_some();
+        let keys: Vec<BackupKey> = request.given_key.into_iter().chain(request.own_keys).collect();
         let examined = in_background(move || {
+            let mut backup = open(file, &keys)?;
             let examined = examine_with(&mut backup, |header, change| check(&store, header, change))?;
-            Ok((examined, backup))
+            Ok((examined, backup, keys))
         });
-        let (examined, backup) = examined.await?;
+        let (examined, backup, keys) = examined.await?;
         self.refuse_old_nodes(&examined.header.origin)?;
         let is_own = examined.header.origin.authority == self.authority;
-        let (examined, secrets) = self
-            .open_secrets(examined, is_own, request.given_key, request.own_keys)
-            .await?;
+        let (examined, secrets) = self.open_secrets(examined, is_own, is_given, keys).await?;
         let with_secrets = !matches!(secrets, SecretsRestore::LeftOut);
         let spared = Spared {
             trees: NEVER_RESTORED,
             growing_trees: &[CHAIN_TREE],
-            records: self.records_kept(&request.by, is_own),
+            records: self.records_kept(&request.by),
         };
 
         let backup = self.restore_files(&examined, backup, request.within).await?;
@@ -204,17 +208,15 @@ impl Backups {
         &self,
         examined: Examined,
         is_own: bool,
-        given: Option<BackupKey>,
-        own: Vec<BackupKey>,
+        is_given: bool,
+        keys: Vec<BackupKey>,
     ) -> Result<(Examined, SecretsRestore), BackupError> {
-        if is_own {
-            return Ok((examined, SecretsRestore::Unchanged));
+        if is_own && let Some(secrets) = self.vault.own_secrets(examined.census.vault.as_ref())? {
+            return Ok((examined, secrets));
         }
         if examined.census.vault.is_none() {
             return Ok((examined, SecretsRestore::LeftOut));
         }
-        let is_given = given.is_some();
-        let keys: Vec<BackupKey> = given.into_iter().chain(own).collect();
         let opened = in_background(move || {
             let wrapped = examined.header.vault_key.as_ref();
             let key = match &examined.census.vault {
@@ -233,12 +235,10 @@ impl Backups {
         Ok((examined, secrets))
     }
 
-    /// Records that a restore keeps: the keys of the caller and the nodes, and the vault's key record.
-    fn records_kept(&self, by: &Principal, is_own: bool) -> HashSet<(String, String)> {
+    /// Records that a restore keeps: the keys of the caller and the nodes, and the vault's key record, so that no rotation is undone.
+    fn records_kept(&self, by: &Principal) -> HashSet<(String, String)> {
         let mut kept = self.access.kept_by_a_restore(by);
-        if !is_own {
-            kept.extend(vault::KEY_RECORDS.map(|(tree, key)| (tree.to_owned(), key.to_owned())));
-        }
+        kept.extend(vault::KEY_RECORDS.map(|(tree, key)| (tree.to_owned(), key.to_owned())));
         kept
     }
 
@@ -246,9 +246,9 @@ impl Backups {
     async fn restore_files(
         &self,
         examined: &Examined,
-        backup: File,
+        backup: Opened,
         within: Duration,
-    ) -> Result<File, BackupError> {
+    ) -> Result<Opened, BackupError> {
         let files: Vec<BlobId> = examined.files.iter().cloned().collect();
         if files.is_empty() {
             return Ok(backup);
@@ -313,13 +313,13 @@ fn check(store: &Store, header: &Header, change: &RecordChange) -> Result<(), Ba
 
 /// Writes the files of a backup as blobs, and says so of each.
 fn write_files(
-    mut backup: File,
+    mut backup: Opened,
     blobs: &Blobs,
     wanted: &HashSet<BlobId>,
     written: &mpsc::Sender<BlobId>,
-) -> Result<File, BackupError> {
+) -> Result<Opened, BackupError> {
     backup.rewind()?;
-    let mut reader = BackupReader::begin(&backup)?;
+    let mut reader = BackupReader::begin(&mut backup)?;
     let mut current: Option<(BlobId, BlobWriter)> = None;
     loop {
         let part = reader.next()?;
@@ -367,7 +367,7 @@ impl Rewriting {
 
     fn run(
         &mut self,
-        backup: File,
+        backup: Opened,
         secrets: &SecretsRestore,
         available: &HashSet<BlobId>,
     ) -> Result<(), BackupError> {

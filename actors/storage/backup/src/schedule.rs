@@ -6,9 +6,11 @@ use std::{fs, io};
 
 use jiff::Timestamp;
 use secrecy::SecretString;
+use troupe_secrets::vault::BackupKey;
 use troupe_store::files;
 
 use crate::contents::examine;
+use crate::encryption::open;
 use crate::error::BackupError;
 use crate::write::BackupOptions;
 use crate::{Backups, in_background};
@@ -28,7 +30,7 @@ pub struct ScheduleSettings {
     pub files_max: usize,
     /// Leave out the files of documents.
     pub without_documents: bool,
-    /// Seals the vault's key in each backup.
+    /// Encrypts each backup.
     pub passphrase: Option<SecretString>,
 }
 
@@ -89,10 +91,11 @@ impl Shelf {
             let unfinished = shelf.unfinished();
             let written = (|| {
                 remove_if_there(&unfinished)?;
-                let mut file = files::begin_new(&unfinished)?;
+                let file = files::begin_new(&unfinished)?;
                 prepared.write(&file)?;
                 file.sync_all()?;
-                examine(&mut file)?;
+                let key = shelf.settings.passphrase.clone().map(BackupKey::Passphrase);
+                examine(&mut open(file, key.as_slice())?)?;
                 fs::rename(&unfinished, &path)?;
                 files::sync_folder(&shelf.settings.folder)?;
                 Ok(())

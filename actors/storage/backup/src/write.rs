@@ -14,6 +14,7 @@ use troupe_store::replicated::records_of_chunk;
 use troupe_store::{BlobId, files};
 
 use crate::contents::Census;
+use crate::encryption::encrypt;
 use crate::error::BackupError;
 use crate::file::{BackupWriter, Contents, Header};
 use crate::{Backups, in_background};
@@ -28,7 +29,7 @@ const FETCH_WITHIN: Duration = Duration::from_secs(60);
 pub struct BackupOptions {
     /// Leave out the files of documents.
     pub without_documents: bool,
-    /// Seals the vault's key, so that another cluster can open the secrets with this passphrase.
+    /// Encrypts the backup, and seals the vault's key in it, so that another cluster can open the secrets.
     pub passphrase: Option<SecretString>,
 }
 
@@ -38,6 +39,7 @@ pub struct PreparedBackup {
     records: File,
     files: Vec<(BlobId, PathBuf)>,
     homes: SavedHomes,
+    passphrase: Option<SecretString>,
 }
 
 impl Backups {
@@ -56,7 +58,7 @@ impl Backups {
         let now = jiff::Timestamp::now().into();
         let origin = self.log.backup(copy, self.authority.clone(), now).await?;
         let (records, mut census) = in_background(move || count(records)).await?;
-        let (vault, passphrase) = (self.vault.clone(), options.passphrase);
+        let (vault, passphrase) = (self.vault.clone(), options.passphrase.clone());
         let vault_key = in_background(move || {
             let wrapped = passphrase.map(|passphrase| vault.wrap_key(&passphrase));
             Ok(wrapped.transpose()?)
@@ -76,6 +78,7 @@ impl Backups {
             header: header(origin, &census, &files, vault_key),
             records,
             files,
+            passphrase: options.passphrase,
         })
     }
 
@@ -141,6 +144,14 @@ impl PreparedBackup {
     /// # Errors
     /// When it cannot be written.
     pub fn write(mut self, out: impl Write) -> Result<(), BackupError> {
+        let Some(passphrase) = self.passphrase.take() else {
+            return self.write_parts(out);
+        };
+        let header = self.header.clone();
+        encrypt(out, &header, passphrase, |out| self.write_parts(out))
+    }
+
+    fn write_parts(mut self, out: impl Write) -> Result<(), BackupError> {
         let mut writer = BackupWriter::begin(out, &self.header)?;
         self.records.rewind()?;
         let mut image = ImageReader::begin(BufReader::new(&self.records))?;

@@ -176,6 +176,10 @@ impl Committer {
         status
     }
 
+    pub(super) fn set_bytes_on_disk(&self, bytes: u64) {
+        self.status.lock().bytes_on_disk = bytes;
+    }
+
     fn ended(&self) -> StoreError {
         StoreError::Failed {
             folder: self.folder.clone(),

@@ -13,16 +13,18 @@
 //! |---|---|
 //! | `lock` | held while a node uses the folder; says which process |
 //! | `store/` | the database |
+//! | `store.compacting/` | during a compaction, the new database; at its end, the former one |
+//! | `store.replaced/` | the database, while a compaction puts the new one in its place (`compaction`) |
 //! | `store.json` | which database belongs here, so that an empty one is never taken for it |
 //! | `commits` | number of the last acknowledged commit, so that a database which lost some is noticed |
 //! | `blobs/` | large bytes by their SHA-256 |
 //!
-//! The vault and the access actor keep `vault.key` and `admin.key` beside these.
+//! The vault and the access actor keep `vault.key`, `vault.keys` and `admin.key` beside these.
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use parking_lot::RwLock;
+use parking_lot::{Mutex, RwLock};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use tokio::sync::watch;
@@ -32,6 +34,7 @@ mod blobs;
 mod bounds;
 mod codec;
 mod commit;
+mod compaction;
 mod engine;
 mod envelope;
 mod error;
@@ -57,6 +60,7 @@ pub use blobs::{BLOB_BYTES_MAX, BlobId, BlobWriter, Blobs};
 pub use bounds::{BATCH_BYTES_MAX, BATCH_CHANGES_MAX, KEY_BYTES_MAX, RECORD_BYTES_MAX};
 pub use codec::Migration;
 pub use commit::StoreStatus;
+pub use compaction::Compacted;
 pub use engine::{Engine, EngineError, RawChange, RawRange, Tree};
 pub use error::StoreError;
 pub use raw_log::{Durable, LOG_ENTRY_BYTES_MAX, RawLog};
@@ -70,6 +74,7 @@ pub use unreadable::UnreadableRecordError;
 pub use verify::{VerifyProblem, VerifyReport};
 
 use commit::Committer;
+use compaction::LiveEngine;
 use lock::FolderLock;
 use record_check::RecordCheck;
 use replicated::{ReplicatedCore, WriteHook};
@@ -122,6 +127,10 @@ struct StoreInner {
     records: Arc<RecordCheck>,
     inspection: Arc<Inspection>,
     engine: Arc<dyn Engine>,
+    /// The same engine, for compactions.
+    live: LiveEngine,
+    /// Held during a compaction.
+    compacting: Mutex<()>,
     blobs: Blobs,
     folder: PathBuf,
     _lock: FolderLock,
@@ -143,9 +152,11 @@ impl Store {
     /// As those of [`open`](Self::open).
     pub fn open_in(folder: DataFolder) -> Result<Self, StoreError> {
         let data_folder = folder.path.as_path();
+        compaction::clean_up(data_folder)?;
         identity::refuse_missing_database(data_folder)?;
         let is_new = !identity::is_adopted(data_folder);
-        let engine: Arc<dyn Engine> = Arc::new(SledEngine::open(data_folder)?);
+        let live = LiveEngine::new(SledEngine::open(data_folder)?);
+        let engine: Arc<dyn Engine> = Arc::new(live.clone());
         let blobs = Blobs::open(data_folder)?;
         if is_new {
             // Syncs are most of what a start takes, so this is done once: no folder is adopted before it.
@@ -166,6 +177,8 @@ impl Store {
                 records,
                 inspection: Arc::default(),
                 engine,
+                live,
+                compacting: Mutex::new(()),
                 blobs,
                 folder: folder.path,
                 _lock: folder.lock,

@@ -10,7 +10,7 @@
 //! - Every opening reads the last segment, overwrites the rest of it with zeroes and syncs it, and two segments are held in
 //!   memory: a small segment is a fast start and a small node. The size is fixed when a database is made, and sled refuses
 //!   to open with another; databases that were made before records were kept in pieces have segments which take the
-//!   largest records whole, and keep them so.
+//!   largest records whole, and keep them so until they are compacted.
 //! - On a damaged file it may panic where it should return an error; a panic at opening is turned into one here. It may
 //!   also silently come up with an earlier state; `identity` notices.
 //! - A new database begins with a file of settings, written in two steps and not synced. A process that is killed between the
@@ -32,7 +32,7 @@ use std::io::ErrorKind;
 use std::ops::Bound;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::Path;
-use std::sync::Arc;
+use std::sync::{Arc, Once};
 use std::thread;
 use std::time::{Duration, Instant};
 
@@ -126,11 +126,14 @@ impl SledEngine {
         let file = file.map_err(|error| StoreError::file("open", &path, &error))?;
         let synchronous = write_synchronously(&file);
         if let Err(reason) = &synchronous {
-            tracing::warn!(
-                file = %path.display(), %reason,
-                "this filesystem does not support synchronous files (chattr +S), so a power cut during large \
-                 writes can damage the database"
-            );
+            static WARNING: Once = Once::new(); // each compaction opens databases, too
+            WARNING.call_once(|| {
+                tracing::warn!(
+                    file = %path.display(), %reason,
+                    "this filesystem does not support synchronous files (chattr +S), so a power cut during large \
+                     writes can damage the database"
+                );
+            });
         }
         let disk = Disk::new(database, file, synchronous.is_ok());
         let disk = disk.map_err(|error| StoreError::file("start writing to", &path, &error))?;

@@ -99,8 +99,9 @@ async fn verify(client: &Client, contains: Option<String>, output: Output) -> Re
     output.show(checked, |checked: AuditVerification| match checked.fault {
         Some(fault) => format!("the check failed: {fault}"),
         None => format!(
-            "the audit log is intact\nentries: {}\nhead: {}",
+            "the audit log is intact\nentries: {}\nchanged by erasures: {}\nhead: {}",
             checked.entries,
+            checked.erased_entries,
             or_dash(checked.head)
         ),
     })?;

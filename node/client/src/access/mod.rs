@@ -29,6 +29,7 @@ mod impact;
 pub mod key;
 pub mod limit;
 mod matrix;
+mod personal_data;
 pub mod user;
 mod user_show;
 

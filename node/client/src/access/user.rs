@@ -1,5 +1,6 @@
 //! `troupe user …` and `troupe group …`
 
+use std::path::PathBuf;
 use std::process::ExitCode;
 
 use clap::Subcommand;
@@ -12,6 +13,7 @@ use troupe_protocol::{
 };
 
 use super::key::{all_keys, note_container, role};
+use super::personal_data;
 use crate::client::Client;
 use crate::error::CliError;
 use crate::output::{Output, Table, ago, quoted};
@@ -104,6 +106,22 @@ pub enum UserCommand {
     Remove {
         /// Name of the user.
         name: String,
+    },
+    /// Erase a user for good, with chats, documents, accounts, private home folders and kept results.
+    ///
+    /// Audit entries and call records stay under a pseudonym. The command also erases a user that was removed earlier.
+    /// Repeat it if it was interrupted. The exit code is 1 if a node has not finished, for example because it is down.
+    Erase {
+        /// Name of the user, or the ID if several users have had the name.
+        name: String,
+        /// Skip the confirmation prompt.
+        #[arg(long, short = 'y')]
+        yes: bool,
+    },
+    /// Save your own chats, documents and user record as a tar archive.
+    Download {
+        /// Path of the new archive.
+        file: PathBuf,
     },
 }
 
@@ -238,6 +256,8 @@ pub async fn run(client: &Client, command: UserCommand, output: Output) -> Resul
             })?;
         }
         UserCommand::Remove { name } => remove(client, &name, output).await?,
+        UserCommand::Erase { name, yes } => return personal_data::erase(client, &name, yes, output).await,
+        UserCommand::Download { file } => personal_data::download(client, &file, output).await?,
     }
     Ok(ExitCode::SUCCESS)
 }

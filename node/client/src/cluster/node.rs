@@ -12,7 +12,7 @@ use serde_json::{Value, json};
 use tokio::time::Instant;
 use troupe_protocol::{
     api::{Invitation, Page},
-    cluster::{ClusterStatus, LinkState, LinkStatus, MemberStatus, Role, is_local_only},
+    cluster::{ClusterStatus, Compactions, LinkState, LinkStatus, MemberStatus, Role, is_local_only},
     id::NodeId,
     upstream::CallInFlight,
 };
@@ -29,6 +29,8 @@ const STOP_WITHIN: Duration = Duration::from_secs(25);
 const STOP_POLL: Duration = Duration::from_millis(100);
 /// Timeout of a drain. The node also copies its call records, which may have a gigabyte.
 const DRAIN_WITHIN: Duration = Duration::from_secs(3_700);
+/// Longer than the timeout of the cluster for the compaction of all nodes.
+const COMPACT_WITHIN: Duration = Duration::from_hours(13);
 
 #[derive(Debug, Subcommand)]
 pub enum NodeCommand {
@@ -68,6 +70,11 @@ pub enum NodeCommand {
         #[arg(long, value_name = "NAME")]
         confirm: String,
     },
+    /// Remove deleted data from the disks of all nodes now, and free its space.
+    ///
+    /// The nodes compact one at a time while the cluster serves. If a node is down or fails, the others still compact,
+    /// and the command fails and names that node. Nodes also compact by themselves; see `store.erase_within_ms`.
+    Compact,
     /// Make a node a voter, which takes part in leader elections and confirms writes.
     ///
     /// The cluster chooses its voters itself, and refuses a change that it would undo for a better spread over zones.
@@ -81,7 +88,7 @@ pub enum NodeCommand {
     /// leave is not removed. If the node is down and was not drained, its audit log is lost.
     ///
     /// The node can rejoin only with an empty data folder. Its old data folder still contains the keys of the cluster:
-    /// if the machine was stolen, create a new cluster.
+    /// run `troupe secret rotate-key`, and if the machine was stolen, create a new cluster.
     Remove(RemoveArgs),
     /// In a Kubernetes pod: remove the node from the cluster if the StatefulSet was scaled down.
     ///
@@ -130,6 +137,12 @@ pub async fn run(client: &Client, command: NodeCommand, output: Output) -> Resul
             let member = Member::find(client, &which.node).await?;
             event::drill(client, &member.name, &confirm, member.is_self, output).await?;
         }
+        NodeCommand::Compact => {
+            let done = client
+                .post_within(&["cluster", "compactions"], &json!({}), COMPACT_WITHIN)
+                .await?;
+            output.show(done, |done: Compactions| compactions_in_words(&done))?;
+        }
         NodeCommand::Promote(which) => command_member(client, &which, "promote", output).await?,
         NodeCommand::Demote(which) => command_member(client, &which, "demote", output).await?,
         NodeCommand::Remove(RemoveArgs {
@@ -174,6 +187,10 @@ pub async fn run(client: &Client, command: NodeCommand, output: Output) -> Resul
                 true => format!("removed {name}; this node has stopped"),
                 false => format!("removed {name}"),
             })?;
+            output.note(&format!(
+                "The data folder of {name} still has the key of the secrets. To protect later secrets, \
+                 run on a remaining node: troupe secret rotate-key"
+            ));
             if keeps_key {
                 output.note(&format!(
                     "The administrator key of {name} stays valid. If other people can read the data folder of {name}, revoke the key: troupe key revoke admin"
@@ -184,6 +201,21 @@ pub async fn run(client: &Client, command: NodeCommand, output: Output) -> Resul
         NodeCommand::Recover(_) => {} // needs no running node; handled by the caller
     }
     Ok(ExitCode::SUCCESS)
+}
+
+fn compactions_in_words(done: &Compactions) -> String {
+    let size = |bytes: u64| format!("{:.1} MB", bytes as f64 / 1e6);
+    let mut table = Table::new(&["node", "before", "after", "write pause"]);
+    for node in &done.nodes {
+        let pause = format!("{} ms", node.write_pause_ms);
+        table.row([
+            node.node_name.clone(),
+            size(node.bytes_before),
+            size(node.bytes_after),
+            pause,
+        ]);
+    }
+    table.to_string()
 }
 
 /// Whether a node uses the key `admin`, which the first node of a cluster creates. Removing another node revokes its key, but

@@ -4,13 +4,14 @@
 use std::{
     io::{self, IsTerminal, Read},
     process::ExitCode,
+    time::Duration,
 };
 
 use clap::Subcommand;
 use serde::Deserialize;
 use serde_json::{Value, json};
 use troupe_protocol::{
-    access::{SecretInfo, SecretSourceInfo, SecretSourceKind},
+    access::{SecretInfo, SecretSourceInfo, SecretSourceKind, SecretsKeyRotation},
     api::{PAGE_ITEMS_MAX, Page},
     error::Code,
     server::ServerName,
@@ -18,7 +19,10 @@ use troupe_protocol::{
 
 use crate::client::Client;
 use crate::error::CliError;
-use crate::output::{Output, Table, ago, or_dash};
+use crate::output::{Output, Table, ago, counted, or_dash};
+
+/// Longer than the node's default timeout for requests.
+const ROTATION_TIMEOUT: Duration = Duration::from_secs(180);
 
 #[derive(Debug, Subcommand)]
 pub enum SecretCommand {
@@ -37,6 +41,11 @@ pub enum SecretCommand {
         /// Name of the secret.
         name: String,
     },
+    /// Encrypt all secrets with a new key, which removed nodes do not have.
+    ///
+    /// Servers keep running. Nodes that are down get the key when they return. If the command is interrupted, run it again.
+    /// The cluster's certificate authority stays the same.
+    RotateKey,
 }
 
 pub async fn run(client: &Client, command: SecretCommand, output: Output) -> Result<ExitCode, CliError> {
@@ -68,8 +77,43 @@ pub async fn run(client: &Client, command: SecretCommand, output: Output) -> Res
             })?;
             output.show(answer, |_: Value| removed_in_words(&name, &servers))?;
         }
+        SecretCommand::RotateKey => {
+            let answer = client
+                .post_within(&["secret-key", "rotate"], &json!({}), ROTATION_TIMEOUT)
+                .await?;
+            output.show(answer, |rotation: SecretsKeyRotation| rotated_in_words(&rotation))?;
+        }
     }
     Ok(ExitCode::SUCCESS)
+}
+
+fn rotated_in_words(rotation: &SecretsKeyRotation) -> String {
+    let mut lines = vec!["rotated the key of the secrets".to_owned()];
+    if rotation.damaged_secrets > 0 {
+        let damaged = counted(rotation.damaged_secrets, "damaged secret");
+        lines.push(format!("warning: {damaged} could not be encrypted again"));
+    }
+    if !rotation.secrets.is_empty() || rotation.account_secrets > 0 {
+        lines.push(
+            "A removed node has the values from before its removal, also of deleted secrets. Replace these where they were \
+             issued, unless you did so after an earlier rotation and have removed no node since:"
+                .to_owned(),
+        );
+    }
+    lines.extend(rotation.secrets.iter().map(|name| format!("  {name}")));
+    if rotation.account_secrets > 0 {
+        lines.push(format!(
+            "  {} of personal accounts",
+            counted(rotation.account_secrets, "secret")
+        ));
+    }
+    lines.push(
+        "The cluster's certificate authority stays. Whoever has a removed node's data folder and reaches the port for nodes \
+         can pose as a member and get the new key. Block that access, or create a new cluster.\n\
+         Give backups a passphrase: cluster/identity.json and the vault's passphrase do not decrypt the secrets of later backups."
+            .to_owned(),
+    );
+    lines.join("\n")
 }
 
 fn set_in_words(secret: &SecretInfo) -> String {

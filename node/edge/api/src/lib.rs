@@ -84,13 +84,18 @@ fn worth_compressing() -> impl Predicate {
 async fn limit_time(State(state): State<ApiState>, request: Request, next: Next) -> Response {
     let route = request.extensions().get::<MatchedPath>();
     // These requests have timeouts of their own.
-    let unbounded = [rest::backup::RESTORE_PATH, rest::documents::UPLOAD_PATH];
+    let unbounded = [
+        rest::backup::RESTORE_PATH,
+        rest::documents::UPLOAD_PATH,
+        rest::cluster::COMPACTIONS_PATH,
+    ];
     let is_unbounded = |route: &str| {
         unbounded.contains(&route)
             || rest::servers::offers::CALL_PATHS.contains(&route)
             || rest::servers::catalogs::SLOW_PATHS.contains(&route)
             || route == rest::servers::placement::MOVE_PATH
             || route == rest::setup::PATH
+            || route == rest::personal_data::ERASURE_PATH
             || route.starts_with(MEMBERS_PATH)
     };
     if route.is_some_and(|route| is_unbounded(route.as_str())) {

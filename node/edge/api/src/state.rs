@@ -8,6 +8,7 @@ use troupe_assistant::{conversation::ConversationsHandle, documents::DocumentsHa
 use troupe_backup::BackupsHandle;
 use troupe_calls::{Gateway, SessionsHandle};
 use troupe_catalog::Catalogs;
+use troupe_compaction::CompactionHandle;
 use troupe_connections::health::HealthHandle;
 use troupe_edge::{EdgeState, audited::LoggedReads};
 use troupe_language_model::LanguageModelHandle;
@@ -44,6 +45,7 @@ pub struct ApiContext {
     pub catalogs: Arc<Catalogs>,
     pub setups: Setups,
     pub backups: BackupsHandle,
+    pub compaction: CompactionHandle,
     pub vault: VaultHandle,
     pub virtual_servers: VirtualServersHandle,
     pub sessions: SessionsHandle,

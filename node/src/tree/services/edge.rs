@@ -9,12 +9,13 @@ use troupe_calls::suspended::{self, ParkingLimits, StateKey};
 use troupe_calls::{Gateway, GatewayLimits, SessionsHandle};
 use troupe_certificates::{AcmeParts, Challenges};
 use troupe_cluster::link::HttpStream;
+use troupe_compaction::CompactionHandle;
 use troupe_config::{Config, ConfigError};
 use troupe_connections::upstream::UpstreamsHandle;
 use troupe_edge::certificates::{self, CertificateFiles, CertificateStore};
 use troupe_edge::port::{Pages, Port, actor::Edge, listener::ConnectionLimits, peers};
 use troupe_edge::{EdgeState, audited::LoggedReads, state::Handles};
-use troupe_edge_api::rest::{blobs::PeerCarrier, setup};
+use troupe_edge_api::rest::{blobs::PeerCarrier, personal_data, setup};
 use troupe_edge_api::status::{UNENCRYPTED, offer_to_history, own_warnings};
 use troupe_edge_api::{ApiContext, ApiState, LiveChannels, live};
 use troupe_edge_mcp::McpState;
@@ -38,7 +39,7 @@ pub(super) fn state(
     records: Records,
     servers: Servers,
     assistant: Assistant,
-    backups: BackupsHandle,
+    (backups, compaction): (BackupsHandle, CompactionHandle),
     children: &mut Children,
 ) -> Result<ApiState, StartError> {
     let ServiceDependencies {
@@ -86,6 +87,7 @@ pub(super) fn state(
         catalogs: servers.catalogs,
         setups,
         backups,
+        compaction,
         vault: records.vault,
         virtual_servers: records.virtual_servers,
         sessions,
@@ -169,6 +171,7 @@ pub(super) fn children(
     let mut children = vec![
         events_child(state, top.child("events"), ground.generation),
         live::child(state, top.child("live")),
+        personal_data::child(state, top.child("erasures")),
         peers,
         edge,
     ];

@@ -16,6 +16,7 @@ use std::{net::TcpListener as StdListener, sync::Arc};
 use tokio::sync::mpsc;
 use troupe_backup::{Backups, BackupsHandle};
 use troupe_cluster::{ClusterHandle, identity::ClusterKey, link::HttpStream};
+use troupe_compaction::{CompactionHandle, CompactionParts};
 use troupe_config::Config;
 use troupe_edge_api::ApiState;
 use troupe_protocol::cluster::{Generation, NodeName};
@@ -70,6 +71,10 @@ pub async fn build(
     let assistant = assistant::build(&config, ground, &records, &servers.upstreams, &mut children)?;
     let catalogs_child = servers.catalogs.child(system, top.child("catalogs"));
     let (backups, backups_child) = backups(&config, ground, &records, &servers, &assistant)?;
+    let compaction = compaction(&config, ground, &records, &servers, &assistant)?;
+    children
+        .last
+        .push(compaction.child(system, top.child("compaction")));
     let steps = assistant.conversations.clone();
     let outcomes_child = assistant
         .outcomes
@@ -83,7 +88,7 @@ pub async fn build(
         records,
         servers,
         assistant,
-        backups,
+        (backups, compaction),
         &mut children,
     )?;
     if let Some(exporter) = &exporter {
@@ -103,7 +108,6 @@ fn backups(
     servers: &Servers,
     assistant: &Assistant,
 ) -> Result<(BackupsHandle, ChildSpec), StartError> {
-    let no_cluster = || StartError::Tree("this node does not belong to a cluster".to_owned());
     let parts = Backups {
         store: ground.store.clone(),
         log: ground.cluster.log().cloned().ok_or_else(no_cluster)?,
@@ -121,4 +125,29 @@ fn backups(
         settings::scheduled_backups(config)?,
         ground.node_name.as_str(),
     ))
+}
+
+fn compaction(
+    config: &Config,
+    ground: &ServiceDependencies<'_>,
+    records: &Records,
+    servers: &Servers,
+    assistant: &Assistant,
+) -> Result<CompactionHandle, StartError> {
+    Ok(CompactionHandle::new(CompactionParts {
+        store: ground.store.clone(),
+        cluster: ground.cluster.clone(),
+        log: ground.cluster.log().cloned().ok_or_else(no_cluster)?,
+        conversations: assistant.conversations.clone(),
+        documents: assistant.documents.clone(),
+        kept: records.guards.kept().clone(),
+        call_records: records.call_records.clone(),
+        history: records.history.clone(),
+        placement: servers.placement.clone(),
+        erase_within: config.store.erase_within_ms.millis(),
+    }))
+}
+
+fn no_cluster() -> StartError {
+    StartError::Tree("this node does not belong to a cluster".to_owned())
 }

@@ -17,7 +17,7 @@ use troupe_secrets::secret_sources::SecretSources;
 use troupe_secrets::vault::{self, VaultHandle, VaultKey};
 
 use super::{Children, ServiceDependencies};
-use crate::tree::{StartError, sealer::VaultSealer, settings};
+use crate::tree::{StartError, key_peers, sealer::VaultSealer, settings};
 
 #[derive(Clone)]
 pub struct Records {
@@ -62,7 +62,7 @@ pub(super) async fn build(
     audit_log.follow(access.policy().clone());
     audit_log.replicate(store, cluster.clone(), config.audit.age_ms_max.millis());
     let key_source = settings::vault_key(config, ground.cluster_key.as_bytes())?;
-    let vault_key = VaultKey::open(store, key_source).await?;
+    let vault_key = key_peers::share(VaultKey::open(store, key_source).await?, cluster);
     let (vault, vault_child) =
         vault::actor(system, top.child("vault"), store, vault_key, capacity.secrets_max)?;
     let secret_sources = SecretSources::new(config.secret_sources()).map_err(ConfigError::Conflict)?;

@@ -9,6 +9,10 @@ export type AuditVerification = {
  */
 entries: number, 
 /**
+ * Number of events that an erasure has changed. The chain no longer protects their names and values.
+ */
+erased_entries: number, 
+/**
  * Digest of the newest record; `null` for an empty chain.
  */
 head: string | null, 

@@ -38,6 +38,10 @@ public_url?: string,
  */
 issues_tokens: boolean, 
 /**
+ * Whether the caller's key has restrictions.
+ */
+is_restricted?: boolean, 
+/**
  * Servers whose settings, access rules and approvals the members manage.
  */
 owns?: Array<string>, 

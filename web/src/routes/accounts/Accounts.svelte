@@ -7,6 +7,7 @@
   import { users } from "$lib/access/api";
   import { accounts, accountsPage } from "$lib/accounts/api";
   import { isComplete, leaveToLogIn, takePendingLogin } from "$lib/accounts/login";
+  import { here } from "$lib/address";
   import { Resource } from "$lib/resource.svelte";
   import { session } from "$lib/session.svelte";
   import { toasts } from "$lib/toasts.svelte";
@@ -106,6 +107,9 @@
           {#each owners as name (name)}<option value={name}>{name}</option>{/each}
         </select>
       </div>
+    {/if}
+    {#if user === null && !session.me?.is_restricted}
+      <a class={["btn", owners.length === 0 && "sm:ml-auto"]} href={here("/api/v1/me/data")} download>Download my data</a>
     {/if}
   {/snippet}
   <div aria-live="polite">

@@ -21,6 +21,8 @@ const HEAD_KEY: &str = "head";
 const SCHEMA: u16 = 1;
 /// Leaves room for the rest of a record.
 const ENTRIES_BYTES_MAX: usize = 64 * 1024;
+/// What an erasure adds to an entry: its proof.
+const ERASURE_BYTES: usize = 90;
 const REMOVED_AT_ONCE_MAX: usize = 1_000;
 
 pub(super) fn trees(store: &Store) -> (ReplicatedTree<ChainRecord>, ReplicatedTree<ChainHead>) {
@@ -33,7 +35,7 @@ pub(super) fn trees(store: &Store) -> (ReplicatedTree<ChainRecord>, ReplicatedTr
 /// The audit entries that all nodes have. Cheap to clone.
 #[derive(Clone)]
 pub struct Chain {
-    store: Store,
+    pub(super) store: Store,
     pub(super) records: ReplicatedTree<ChainRecord>,
     heads: ReplicatedTree<ChainHead>,
     cluster: ClusterHandle,
@@ -97,7 +99,7 @@ impl Chain {
             let mut gathered = Vec::new();
             let mut bytes = 0;
             for entry in entries {
-                let entry_bytes = json_of(&entry).len();
+                let entry_bytes = json_of(&entry).len() + ERASURE_BYTES;
                 if gathered.len() >= RECORD_ENTRIES_MAX || bytes + entry_bytes > ENTRIES_BYTES_MAX {
                     self.link(batch, head, common, std::mem::take(&mut gathered), None)?;
                     bytes = 0;
@@ -122,6 +124,7 @@ impl Chain {
             subject: std::mem::take(&mut common.subject),
             person: common.person.take(),
             changes: Vec::new(),
+            proof: None,
         };
         self.write(deadline, move |batch, head| {
             if joined.is_some() {

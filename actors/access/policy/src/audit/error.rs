@@ -25,6 +25,9 @@ pub enum AuditError {
     /// The search panicked, or the node is stopping.
     #[error("cannot read audit events: {reason}")]
     LookUp { reason: String },
+    /// The cluster did not take the entries with a pseudonym.
+    #[error("cannot write audit entries: {reason}")]
+    Write { code: Code, reason: String },
 }
 
 impl Coded for AuditError {
@@ -33,6 +36,7 @@ impl Coded for AuditError {
             Self::Limit { .. } | Self::EarlierRelease { .. } => Code::InvalidField,
             Self::Store(error) => error.code(),
             Self::Ask(error) => error.code(),
+            Self::Write { code, .. } => *code,
             Self::LookUp { .. } => Code::Internal,
         }
     }

@@ -27,6 +27,8 @@ const NO_FIELDS: &str = "/-";
 const ACCOUNTS: &str = "secret/mine/of/";
 const SERVERS: &str = "server/";
 const VERSIONS: &str = "version/";
+/// The record that names the key of the secrets.
+const VAULT_KEY: &str = "meta";
 
 /// The first match counts.
 #[rustfmt::skip]
@@ -45,6 +47,7 @@ const KINDS: &[Kind] = &[
     ("registry", VERSIONS, "/version/manifest", ["server.change"; 3]),
     ("setup_expectations", "", "/definition", ["expectation.set", "expectation.set", "expectation.remove"]),
     ("users", "", "", ["user.create", "user.change", "user.remove"]),
+    ("vault", VAULT_KEY, NO_FIELDS, ["secret.rotate_key"; 3]),
     ("vault", ACCOUNTS, NO_FIELDS, ["account.connect", "account.connect", "account.disconnect"]),
     ("vault", "secret/", NO_FIELDS, ["secret.put", "secret.put", "secret.remove"]),
     ("virtual_servers", "", "/definition", ["virtual.put", "virtual.put", "virtual.remove"]),
@@ -183,12 +186,13 @@ fn entry_of(
     let (usual, record) = match (&former, &new) {
         (None, None) => return None,
         (_, None) if prefix == VERSIONS => return None,
+        (None, _) if prefix == VAULT_KEY => return None,
         (None, Some(new)) => (add, new),
         (Some(former), None) => (remove, former),
         (Some(former), Some(new)) => {
             // The tokens of a login are renewed automatically.
             let is_login = tree == "vault" && is_login(name, prefix);
-            if !is_login && (former["hash"] != new["hash"] || former["sealed"] != new["sealed"]) {
+            if !is_login && has_other_secret(former, new) {
                 let hidden = Some(PRIVATE.to_owned());
                 changes.push(("secret".to_owned(), hidden.clone(), hidden));
             }
@@ -211,6 +215,10 @@ fn entry_of(
         _ if prefix == ACCOUNTS => owner_of_account(name),
         _ => None,
     };
+    // A restricted key owns its chats, which an erasure of its user must find.
+    if action == "key.revoke" && person.is_some() && record["scope"].is_object() {
+        changes.push(("id".to_owned(), Some(Value::from(name).to_string()), None));
+    }
     let subject = subject_of(action, name, record);
     let person = person.map(|id| {
         let name = match tree {
@@ -225,7 +233,15 @@ fn entry_of(
         subject: shortened(&subject, SUBJECT_CHARS_MAX),
         person,
         changes,
+        proof: None,
     })
+}
+
+/// A value that was only encrypted with another key keeps its first nonce.
+fn has_other_secret(former: &Value, new: &Value) -> bool {
+    let first_nonce = former.get("first_nonce").unwrap_or(&former["sealed"]["nonce"]);
+    let fields = ["hash", "sealed", "rotated_check"];
+    new.get("first_nonce") != Some(first_nonce) && fields.iter().any(|field| former[*field] != new[*field])
 }
 
 fn changes_of(

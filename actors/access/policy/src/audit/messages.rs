@@ -38,7 +38,7 @@ const ADMINISTRATIVE: &[&str] = &[
     "actor", "call", "calls", "cluster", "collection", "model", "node", "outcomes", "record", "setup", "tool",
     "approval.approve", "approval.reject", "catalog.refresh", "catalog.reject", "document.list_all", "document.read",
     "screen.switch", "server.import", "server.login", "server.move", "server.restart", "server.test", "session.link",
-    "user.invite",
+    "person.erase", "user.invite",
 ];
 
 /// Messages to the audit actor.
@@ -184,7 +184,7 @@ pub(super) struct Shared {
 #[derive(Clone)]
 pub struct AuditHandle {
     mailbox: Mailbox<AuditMessage>,
-    tree: TypedTree<AuditEvent>,
+    pub(super) tree: TypedTree<AuditEvent>,
     counters: Arc<Counters>,
     pub(super) shared: Arc<Shared>,
     /// Names the users behind keys and accounts.
@@ -370,7 +370,7 @@ impl AuditHandle {
     }
 }
 
-async fn look_up<T: Send + 'static>(
+pub(super) async fn look_up<T: Send + 'static>(
     read: impl FnOnce() -> Result<T, AuditError> + Send + 'static,
 ) -> Result<T, AuditError> {
     let read = tokio::task::spawn_blocking(read).await;

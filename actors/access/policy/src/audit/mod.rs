@@ -15,7 +15,7 @@
 //! # Layout
 //! - `act`: who causes a write; `kinds`: the entry for a changed record; `hook`: the entries of a write; `restore`: those of a restore
 //! - `record`, `chain`, `verify`: the chain's format, its changes, its check; `tallies`: bounds for callers
-//! - `messages`, `state`: the handle, and the events that wait; `query`: reading both parts
+//! - `messages`, `state`: the handle, and the events that wait; `query`: reading both parts; `erase`: pseudonyms
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -31,6 +31,7 @@ use troupe_store::{Change, Store, StoreError, TypedTree};
 
 mod act;
 mod chain;
+mod erase;
 mod error;
 mod hook;
 mod kinds;
@@ -47,6 +48,7 @@ mod tests;
 
 pub use act::Act;
 pub use chain::{CHAIN_TREE, Chain, HEAD_TREE};
+pub use erase::PastUsers;
 pub use error::AuditError;
 pub use messages::{AuditHandle, AuditMessage, NewAuditEvent};
 pub use record::ChainHead;

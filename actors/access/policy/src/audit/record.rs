@@ -8,6 +8,9 @@ use ulid::Ulid;
 
 /// A record has the IDs from its own on, one for each entry.
 pub(super) const RECORD_ENTRIES_MAX: usize = 1_000;
+const DIGEST_BYTES: usize = 32;
+/// Shown with each entry whose texts the chain no longer protects, so that nobody can alter them unnoticed.
+const ERASED: &str = "texts changed by an erasure";
 
 /// Names a record with its content.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -26,7 +29,7 @@ pub struct ChainHead {
 }
 
 /// What differs between the entries of a record.
-#[derive(Debug, Clone, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Entry {
     pub action: String,
     pub subject: String,
@@ -35,6 +38,25 @@ pub(super) struct Entry {
     /// Field, former value and new value.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub changes: Vec<(String, Option<String>, Option<String>)>,
+    /// Present once an erasure has taken the salt out of the record.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub proof: Option<Proof>,
+}
+
+impl Entry {
+    fn is_erased(&self) -> bool {
+        matches!(self.proof, Some(Proof::Erased(_)))
+    }
+}
+
+/// What an entry needs for its digest, in hexadecimal digits.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub(super) enum Proof {
+    /// The entry's own salt.
+    Salt(String),
+    /// The digest of its former texts. Without their salt, nobody can test a guess of them.
+    Erased(String),
 }
 
 /// Entries of one write.
@@ -60,26 +82,61 @@ impl ChainRecord {
         digest.update(json_of(&(&self.previous, &self.joined)));
         for (index, entry) in self.entries.iter().enumerate() {
             let person = entry.person.as_ref();
-            let mut texts = Sha256::new();
-            texts.update(Sha256::digest(json_of(&(&self.salt, index))));
-            texts.update(json_of(&(&common.principal, &common.user, &common.detail)));
-            texts.update(json_of(&(
-                &entry.subject,
-                person.map(|person| &person.name),
-                &entry.changes,
-            )));
             digest.update(json_of(&(&entry.action, person.map(|person| person.id))));
-            digest.update(texts.finalize());
+            digest.update(self.digest_of_texts(index));
         }
         hex::encode(digest.finalize())
+    }
+
+    /// Counts the entries whose texts the digest no longer covers.
+    pub fn erased_entries(&self) -> u64 {
+        self.entries.iter().filter(|entry| entry.is_erased()).count() as u64
+    }
+
+    fn salt_of(&self, index: usize) -> Vec<u8> {
+        match &self.entries[index].proof {
+            Some(Proof::Salt(salt)) => bytes_of(salt),
+            _ => Sha256::digest(json_of(&(&self.salt, index))).to_vec(),
+        }
+    }
+
+    fn digest_of_texts(&self, index: usize) -> Vec<u8> {
+        let (common, entry) = (&self.common, &self.entries[index]);
+        if let Some(Proof::Erased(digest)) = &entry.proof {
+            return bytes_of(digest);
+        }
+        let name = entry.person.as_ref().map(|person| &person.name);
+        let mut texts = Sha256::new();
+        texts.update(self.salt_of(index));
+        texts.update(json_of(&(&common.principal, &common.user, &common.detail)));
+        texts.update(json_of(&(&entry.subject, name, &entry.changes)));
+        texts.finalize().to_vec()
+    }
+
+    /// Replaces an entry by one with other texts, and keeps the digest of the record. `common` must still have its former texts.
+    pub fn replace_texts(&mut self, index: usize, mut entry: Entry) {
+        for other in 0..self.entries.len() {
+            if self.entries[other].proof.is_none() {
+                self.entries[other].proof = Some(Proof::Salt(hex::encode(self.salt_of(other))));
+            }
+        }
+        self.salt.clear();
+        entry.proof = Some(Proof::Erased(hex::encode(self.digest_of_texts(index))));
+        self.entries[index] = entry;
     }
 
     /// The entries, oldest first.
     pub fn into_events(self) -> impl DoubleEndedIterator<Item = AuditEvent> {
         let common = self.common;
         self.entries.into_iter().enumerate().map(move |(index, entry)| {
+            let mut detail = common.detail.clone();
+            if entry.is_erased() {
+                detail =
+                    Some(detail.map_or_else(|| ERASED.to_owned(), |detail| format!("{detail}; {ERASED}")));
+            }
             let changes = entry.changes.into_iter();
             AuditEvent {
+                detail,
                 id: id_after(common.id, index),
                 action: entry.action,
                 subject: entry.subject,
@@ -91,6 +148,14 @@ impl ChainRecord {
             }
         })
     }
+}
+
+/// Empty unless it has the length of a digest: a longer proof could stand in for the entries after its own.
+fn bytes_of(proof: &str) -> Vec<u8> {
+    let bytes = hex::decode(proof)
+        .ok()
+        .filter(|bytes| bytes.len() == DIGEST_BYTES);
+    bytes.unwrap_or_default()
 }
 
 pub(super) fn id_after(id: AuditId, steps: usize) -> AuditId {

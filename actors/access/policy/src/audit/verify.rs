@@ -35,10 +35,12 @@ impl Chain {
         let mut walks = 1;
         loop {
             let head = self.head()?;
-            let fault = self.first_fault(&head, contains)?;
+            let mut erased_entries = 0;
+            let fault = self.first_fault(&head, contains, &mut erased_entries)?;
             if fault.is_none() || walks >= WALKS_MAX || self.head()? == head {
                 return Ok(AuditVerification {
                     entries: head.entries,
+                    erased_entries,
                     head: head.last.map(|last| last.digest),
                     fault,
                 });
@@ -47,7 +49,12 @@ impl Chain {
         }
     }
 
-    fn first_fault(&self, head: &ChainHead, mut wanted: Option<&str>) -> Result<Option<String>, StoreError> {
+    fn first_fault(
+        &self,
+        head: &ChainHead,
+        mut wanted: Option<&str>,
+        erased_entries: &mut u64,
+    ) -> Result<Option<String>, StoreError> {
         let mut expected = Expected::default();
         expected.add(head.last.clone(), head.kept_from);
         for record in self.records.scan_prefix("").rev() {
@@ -70,6 +77,7 @@ impl Chain {
             {
                 return Ok(Some(format!("the record with entry {key} was altered")));
             }
+            *erased_entries += record.erased_entries();
             wanted = wanted.filter(|wanted| !wanted.eq_ignore_ascii_case(&digest));
             let kept_from = links.iter().map(|(_, kept_from)| *kept_from).min().flatten();
             expected.add(record.previous, kept_from);

@@ -11,12 +11,13 @@
 //! - `segments`: files, and how long they are kept; `search`: finding records in them
 //! - `shared`: writing, copying, asking other nodes; `hand_over`: copying the records of a node that leaves
 //! - `running`: calls that run; `notes`: their notes, and the files of these; `unknown`: copying and finding notes
-//! - `sentence`: why a call ended as it did, in words
+//! - `sentence`: why a call ended as it did, in words; `erase`: records without their person
 //! - `wire`: messages between nodes
 //!
 //! State: local files (`call_records/` in the data folder), each record on two nodes.
 
 mod arguments;
+mod erase;
 mod error;
 mod hand_over;
 mod line;
@@ -50,11 +51,13 @@ use troupe_protocol::time::Timestamp;
 use ulid::Ulid;
 
 pub use arguments::{ArgumentPolicy, HashKey};
+pub use erase::erase_former_records;
 pub use error::CallRecordError;
 pub use segments::Retention;
 pub use sentence::{decider_of, sentence_of};
 pub use unknown::UnknownCalls;
 
+use crate::erasure::Erasure;
 use crate::{CallRecorder, FinishedCall, RunningId};
 use notes::Run;
 use shared::RecordsContext;
@@ -167,6 +170,19 @@ impl CallRecordsHandle {
         }
     }
 
+    /// Removes the files that are past their retention. Otherwise only a new record does so.
+    ///
+    /// # Errors
+    /// When the disk fails.
+    pub async fn sweep(&self) -> Result<(), CallRecordError> {
+        let (segments, now_ms) = (
+            Arc::clone(&self.context.segments),
+            jiff::Timestamp::now().as_millisecond(),
+        );
+        let pruned = tokio::task::spawn_blocking(move || segments.lock().prune(now_ms)).await;
+        Ok(pruned.map_err(std::io::Error::other)??)
+    }
+
     /// Counts the calls that have an unknown outcome because this run of a node failed.
     ///
     /// # Errors
@@ -215,6 +231,22 @@ impl CallRecordsHandle {
         staying: &BTreeSet<NodeId>,
     ) -> Result<u64, CallRecordError> {
         self.context.copy_history_of(leaving, staying).await
+    }
+
+    /// Erases a person from this node's records and notes, and from those that arrive later.
+    ///
+    /// # Errors
+    /// When this node's files cannot be rewritten.
+    pub async fn erase(&self, erasure: Erasure) -> Result<(), CallRecordError> {
+        self.context.write().await;
+        let context = Arc::clone(&self.context);
+        let erased = tokio::task::spawn_blocking(move || {
+            erase::erase_files(&context.segments, &erasure)?;
+            context.notes.lock().erase(&erasure)
+        });
+        erased.await.map_err(std::io::Error::from)??;
+        self.wake();
+        Ok(())
     }
 
     /// Calls that could not be recorded since the node started.

@@ -17,8 +17,10 @@ use troupe_protocol::id::{CorrelationId, NodeId};
 use troupe_store::files;
 use ulid::Ulid;
 
+use super::erase::erased_line;
 use super::segments::{FOLDER, entries};
 use crate::RunningId;
+use crate::erasure::Erasure;
 
 /// A fuller sheet gets no further notes. It still fits into one message when records have replaced them.
 const SHEET_BYTES_MAX: usize = 48 * 1024;
@@ -183,6 +185,21 @@ impl Notes {
                 tracing::error!(%error, "this node cannot write the notes of running calls to its disk");
             }
         }
+    }
+
+    /// Erases a person from all notes. Writes every sheet, because its file may have notes that were forgotten since.
+    pub fn erase(&mut self, erasure: &Erasure) -> io::Result<()> {
+        for sheet in self.sheets.values_mut() {
+            // The copy on another node is replaced, too.
+            sheet.is_changed |= sheet.head.run == self.own;
+            for note in sheet.notes.values_mut() {
+                if let Some(line) = erased_line(note.record.get(), erasure) {
+                    note.record = RawValue::from_string(line).unwrap_or_default();
+                }
+            }
+        }
+        self.save();
+        self.sheets.keys().try_for_each(|id| self.write(*id))
     }
 
     /// Keeps a sheet of another node, unless a later version is here.

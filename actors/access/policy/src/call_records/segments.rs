@@ -13,11 +13,17 @@ use std::time::{Duration, UNIX_EPOCH};
 use troupe_protocol::call_record::{CallRecordId, ended_ms};
 use troupe_protocol::id::NodeId;
 
+use super::erase::erased_lines;
+use crate::erasure::Erasure;
+
 pub(super) const FOLDER: &str = "call_records";
 const EXTENSION: &str = "jsonl";
 /// A file that is larger is not added to. Small enough that retention is exact to a few per cent.
 const SEGMENT_BYTES_MAX: u64 = 4 * 1024 * 1024;
+/// Nor is an older one: its first record stays as long as its last.
+const SEGMENT_SPAN_MS_MAX: i64 = 6 * 3_600_000;
 const SEGMENTS_MIN: u64 = 16;
+const ERASURES_MAX: usize = 8;
 const PRIVATE_MODE: u32 = 0o600;
 
 /// How much is kept, and for how long.
@@ -42,6 +48,8 @@ pub(super) struct Segments {
     files: BTreeMap<Segment, u64>,
     /// The files that are being added to.
     open: BTreeMap<NodeId, (Segment, File)>,
+    /// The latest erasures: the end of a call, or a copy of its record, may arrive after one.
+    erasures: Vec<Erasure>,
 }
 
 impl Segments {
@@ -68,16 +76,22 @@ impl Segments {
             retention,
             files,
             open: BTreeMap::new(),
+            erasures: Vec::new(),
         })
     }
 
     /// Adds lines of a node; the first has this id.
     pub fn append(&mut self, node: NodeId, first: CallRecordId, lines: &[u8]) -> io::Result<()> {
+        let erased = self.erased(lines);
+        let lines = erased.as_deref().unwrap_or(lines);
         let segment_bytes_max = SEGMENT_BYTES_MAX.min(self.retention.bytes_max / SEGMENTS_MIN);
         let is_full = |segment: &Segment| {
-            self.files
-                .get(segment)
-                .is_none_or(|bytes| *bytes >= segment_bytes_max)
+            let is_old = ended_ms(first) - ended_ms(segment.first) > SEGMENT_SPAN_MS_MAX;
+            is_old
+                || self
+                    .files
+                    .get(segment)
+                    .is_none_or(|bytes| *bytes >= segment_bytes_max)
         };
         if self.open.get(&node).is_none_or(|(segment, _)| is_full(segment)) {
             let segment = Segment { first, node };
@@ -117,6 +131,38 @@ impl Segments {
             file.set_modified(UNIX_EPOCH + Duration::from_millis(last.as_ulid().timestamp_ms()))?;
         }
         Ok(())
+    }
+
+    /// The lines after the latest erasures, if these change any.
+    pub fn erased(&self, lines: &[u8]) -> Option<Vec<u8>> {
+        let mut erased: Option<Vec<u8>> = None;
+        for erasure in &self.erasures {
+            erased = erased_lines(erased.as_deref().unwrap_or(lines), erasure).or(erased);
+        }
+        erased
+    }
+
+    /// Applies an erasure to all lines from now on. Returns the files with the earlier lines.
+    pub fn begin_erasure(&mut self, erasure: &Erasure) -> Vec<Segment> {
+        self.erasures.insert(0, erasure.clone());
+        self.erasures.truncate(ERASURES_MAX);
+        self.files.keys().copied().collect()
+    }
+
+    /// Replaces the lines of a file, if `change` returns others. The file keeps its age.
+    pub fn rewrite(&mut self, segment: Segment, change: impl Fn(&[u8]) -> Option<Vec<u8>>) -> io::Result<()> {
+        let path = self.path(segment);
+        if !path.exists() {
+            return Ok(());
+        }
+        let Some(lines) = change(&fs::read(&path)?) else {
+            return Ok(());
+        };
+        let modified = fs::metadata(&path)?.modified()?;
+        self.open.retain(|_, (open, _)| *open != segment);
+        troupe_store::files::write_private(&path, &lines).map_err(io::Error::other)?;
+        self.files.insert(segment, lines.len() as u64);
+        File::open(path)?.set_modified(modified)
     }
 
     /// Removes files that are too old, and the oldest files while all together are too large.
@@ -228,6 +274,21 @@ mod tests {
         assert_eq!(again.files, segments.files);
         assert_eq!(again.files.len(), 16);
         assert_eq!(again.files.keys().next().unwrap().first, id(25));
+    }
+
+    #[test]
+    fn rare_calls_do_not_keep_old_records() {
+        let data = tempfile::tempdir().unwrap();
+        let retention = Retention {
+            bytes_max: 160_000,
+            age_max: Duration::from_secs(3_600 * 24 * 10),
+        };
+        let mut segments = Segments::open(data.path(), retention).unwrap();
+        for day in 1..=40 {
+            segments.append(node(1), id(day), b"x").unwrap();
+        }
+        segments.prune((40 * DAY_MS) as i64).unwrap();
+        assert_eq!(segments.files.keys().next().unwrap().first, id(29));
     }
 
     #[test]

@@ -57,6 +57,7 @@ impl RecordsContext {
         }
         let mut line = Vec::new();
         write_line(&mut line, id, self.run.node, &running.call);
+        let line = self.segments.lock().erased(&line).unwrap_or(line);
         let Ok(record) = serde_json::from_slice(&line) else {
             return;
         };

@@ -73,6 +73,8 @@ impl CallGate {
         let method = context.counted_as()?;
         let recorder = self.recorder.get();
         let keep_params = |params| recorder.and_then(|recorder| recorder.keep_params(params));
+        // A call may wait for approval while its user is removed. Its record has no user then, so no erasure would find it.
+        let has_lost_user = context.principal.user.is_some() && caller.user().is_none();
         Some(FinishedCall {
             source: context.source.clone(),
             principal: context.principal.name.as_str().into(),
@@ -80,7 +82,7 @@ impl CallGate {
             server: context.server.clone(),
             method,
             name: name.map(recorded_name),
-            params: context.params.and_then(keep_params),
+            params: context.params.filter(|_| !has_lost_user).and_then(keep_params),
             rule,
             decided_by: None,
             approved_by: context.approved.map(|approved| approved.by.clone()),

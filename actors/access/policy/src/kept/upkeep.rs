@@ -13,7 +13,7 @@ use troupe_store::replicated::nudge;
 use troupe_store::{BlobId, RecordBatch, StoreError, TreeChange, TreeFeed, WriteError};
 
 use super::record::{KeptCall, KeptResult, Stage};
-use super::{CALLS_MAX, KeptContext, KeptHandle, RESULT_BYTES_MAX, now};
+use super::{CALLS_MAX, KeptContext, KeptError, KeptHandle, RESULT_BYTES_MAX, now};
 
 const MAILBOX_MESSAGES_MAX: u32 = 64;
 const SETTLE_EVERY: Duration = Duration::from_secs(2);
@@ -107,6 +107,20 @@ impl Kept {
 }
 
 impl KeptHandle {
+    /// Removes this node's files of expired results, ahead of the timer.
+    ///
+    /// # Errors
+    /// When the disk fails, or a write is not taken.
+    pub async fn sweep(&self) -> Result<(), WriteError> {
+        let context = Arc::clone(&self.context);
+        let stock = tokio::task::spawn_blocking(move || context.take_stock());
+        let stock = stock.await.unwrap_or_default();
+        match self.context.remove_expired(&stock.expired).await {
+            Err(WriteError::Conflict(_)) => Ok(()), // another node has removed the records
+            removed => removed,
+        }
+    }
+
     /// Gives up the calls that this node has sent, right before it stops: their outcome is unknown, whatever error the stop causes.
     ///
     /// # Errors
@@ -120,6 +134,32 @@ impl KeptHandle {
             }
         }
         join_all(losses).await.into_iter().collect()
+    }
+
+    /// Cancels the calls of these identities, and lets their results expire now, without the parameters. Returns their number.
+    ///
+    /// # Errors
+    /// When a write is not taken.
+    pub async fn erase(&self, identities: &[String]) -> Result<usize, KeptError> {
+        let records = &self.context.records;
+        let mut own: Vec<(String, KeptResult)> = Vec::new();
+        for record in records.scan_prefix("") {
+            own.extend(Some(record?).filter(|(_, record)| identities.contains(&record.identity)));
+        }
+        let mut count = 0;
+        for (key, record) in own {
+            if !record.is_expired(now()) {
+                count += 1;
+                if let Some(call) = record.call.filter(|call| !call.has_ended()) {
+                    self.cancel(call.id, None).await?;
+                }
+            }
+            if let Some(mut record) = records.get(&key)? {
+                (record.call, record.expires_at) = (None, record.expires_at.min(now()));
+                records.put(&key, &record).await?;
+            }
+        }
+        Ok(count)
     }
 }
 

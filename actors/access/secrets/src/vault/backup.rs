@@ -6,6 +6,8 @@
 //! - or not at all, when it is derived from the passphrase in `vault.passphrase_file`;
 //! - and, if the operator wants it, sealed with a passphrase for this backup ([`WrappedKey`]).
 //!
+//! After a rotation, only the last of these and a node's file `vault.keys` lead to the current key.
+//!
 //! A restore needs one of these keys ([`BackupKey`]). The secrets are then sealed again, with the key of the vault that
 //! takes them.
 
@@ -19,7 +21,8 @@ use troupe_store::{Change, Store, StoreError};
 use zeroize::Zeroizing;
 
 use super::cipher::{self, Derivation, MasterKey, Sealed};
-use super::key::{KEY_FILE_PREFIX, PASSPHRASE_CHARS_MIN, VaultKey, WRAPPED_NAME, fits};
+use super::key::{KEY_FILE_PREFIX, PASSPHRASE_CHARS_MIN, WRAPPED_NAME};
+use super::ring::{Keys, VaultKey};
 use super::state::{SECRET_PREFIX, VaultMeta, VaultRecord};
 use super::{VAULT_SCHEMA, VAULT_TREE, VaultError, VaultHandle};
 
@@ -42,19 +45,19 @@ pub enum BackupKey {
     Passphrase(SecretString),
     /// The key of the old cluster.
     Cluster(MasterKey),
-    /// The key of the old vault.
-    Vault(MasterKey),
+    /// The keys of the old vault.
+    Vault(Keys),
 }
 
 impl BackupKey {
-    /// The key in a file of an old node's data folder: `cluster/identity.json` or `vault.key`.
+    /// The key in a file of an old node's data folder: `cluster/identity.json`, `vault.key` or `vault.keys`.
     pub fn of_key_file(text: &str) -> Option<Self> {
         #[derive(Deserialize)]
         struct Identity {
             cluster_key: String,
         }
         if let Some(key) = text.trim().strip_prefix(KEY_FILE_PREFIX) {
-            return MasterKey::from_text(key).map(Self::Vault);
+            return Keys::from_text(key).map(Self::Vault);
         }
         let identity: Identity = serde_json::from_str(text).ok()?;
         let key = Zeroizing::new(identity.cluster_key);
@@ -83,7 +86,7 @@ impl BackupKey {
         if let Some(key) = text.strip_prefix(CLUSTER_KEY_PREFIX) {
             return MasterKey::from_text(key).map(Self::Cluster);
         }
-        MasterKey::from_text(text.strip_prefix(KEY_FILE_PREFIX)?).map(Self::Vault)
+        Keys::from_text(text.strip_prefix(KEY_FILE_PREFIX)?).map(Self::Vault)
     }
 }
 
@@ -118,21 +121,17 @@ impl SealedVault {
     ///
     /// # Errors
     /// When the cryptography fails.
-    pub fn open(
-        &self,
-        wrapped: Option<&WrappedKey>,
-        keys: &[BackupKey],
-    ) -> Result<Option<MasterKey>, VaultError> {
+    pub fn open(&self, wrapped: Option<&WrappedKey>, keys: &[BackupKey]) -> Result<Option<Keys>, VaultError> {
         for key in keys {
             let found = match key {
-                BackupKey::Vault(key) => MasterKey::from_text(&key.to_text()),
+                BackupKey::Vault(keys) => Some(keys.clone()),
                 BackupKey::Cluster(cluster) => {
                     let wrapped = self.0.wrapped_key.as_ref();
                     wrapped.and_then(|wrapped| unwrap(cluster, WRAPPED_NAME, wrapped))
                 }
                 BackupKey::Passphrase(passphrase) => self.open_with_passphrase(wrapped, passphrase)?,
             };
-            if let Some(found) = found.filter(|found| fits(&self.0, found)) {
+            if let Some(found) = found.filter(|found| found.current(&self.0).is_some()) {
                 return Ok(Some(found));
             }
         }
@@ -143,10 +142,10 @@ impl SealedVault {
         &self,
         wrapped: Option<&WrappedKey>,
         passphrase: &SecretString,
-    ) -> Result<Option<MasterKey>, VaultError> {
+    ) -> Result<Option<Keys>, VaultError> {
         if let Some(derivation) = &self.0.derivation {
-            let derived = MasterKey::derive(passphrase, derivation)?;
-            if fits(&self.0, &derived) {
+            let derived = Keys::from(MasterKey::derive(passphrase, derivation)?);
+            if derived.current(&self.0).is_some() {
                 return Ok(Some(derived));
             }
         }
@@ -158,9 +157,9 @@ impl SealedVault {
     }
 }
 
-fn unwrap(key: &MasterKey, name: &str, sealed: &Sealed) -> Option<MasterKey> {
+fn unwrap(key: &MasterKey, name: &str, sealed: &Sealed) -> Option<Keys> {
     let text = cipher::open(key, name, sealed).ok()?;
-    MasterKey::from_text(&text)
+    Keys::from_text(&text)
 }
 
 /// How a restore treats the secrets of a backup.
@@ -206,7 +205,7 @@ pub async fn remove_secrets(store: &Store) -> Result<Vec<String>, VaultError> {
 
 /// Seals the secrets of a backup with the key of this vault.
 pub struct Resealer {
-    from: MasterKey,
+    from: Keys,
     to: VaultKey,
 }
 
@@ -219,22 +218,38 @@ impl Resealer {
         if change.tree != VAULT_TREE {
             return Ok(change);
         }
-        let Some(VaultRecord::Secret(mut secret)) = change.value()? else {
+        let Some(VaultRecord::Secret(secret)) = change.value()? else {
             return Ok(change);
         };
-        let name = secret.name.as_str();
-        let clear = cipher::open(&self.from, name, &secret.sealed).map_err(|error| error.to_string())?;
-        secret.sealed =
-            cipher::seal(self.to.master(), name, clear.as_bytes()).map_err(|error| error.to_string())?;
-        change.with_value(&VaultRecord::Secret(secret))
+        let resealed = self
+            .to
+            .current()
+            .and_then(|to| self.from.reencrypt(secret, &to.key));
+        change.with_value(&VaultRecord::Secret(resealed.map_err(|error| error.to_string())?))
     }
 }
 
 impl VaultHandle {
-    /// Seals secrets that another vault sealed with this key.
-    pub fn resealer(&self, from: MasterKey) -> Resealer {
+    /// Seals secrets that another vault sealed with these keys.
+    pub fn resealer(&self, from: Keys) -> Resealer {
         let to = self.key().clone();
         Resealer { from, to }
+    }
+
+    /// How to restore the secrets of this cluster's own backup; `None` if its key is unknown here, as after the recovery of a node
+    /// that had missed a rotation.
+    ///
+    /// # Errors
+    /// When this node lacks the current key.
+    pub fn own_secrets(&self, vault: Option<&SealedVault>) -> Result<Option<SecretsRestore>, VaultError> {
+        let keys = self.key().current()?.keys;
+        if vault.is_some_and(|vault| keys.current(&vault.0).is_none()) {
+            return Ok(None);
+        }
+        Ok(Some(match keys.count() {
+            1 => SecretsRestore::Unchanged,
+            _ => SecretsRestore::Resealed(self.resealer(Keys::clone(&keys))),
+        }))
     }
 
     /// The vault's key, sealed with a passphrase. Blocks for a good part of a second.
@@ -247,7 +262,7 @@ impl VaultHandle {
         }
         let derivation = Derivation::new()?;
         let key = MasterKey::derive(passphrase, &derivation)?;
-        let text = self.key().master().to_text();
+        let text = self.key().current()?.keys.to_text();
         let sealed = cipher::seal(&key, WRAPPED_FOR_BACKUP, text.as_bytes())?;
         Ok(WrappedKey { derivation, sealed })
     }
@@ -263,6 +278,7 @@ mod tests {
             derivation: None,
             check: super::super::key::check(master).unwrap(),
             wrapped_key: Some(cipher::seal(cluster, WRAPPED_NAME, master.to_text().as_bytes()).unwrap()),
+            rotated_check: None,
         })
     }
 

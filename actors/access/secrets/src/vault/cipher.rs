@@ -20,6 +20,7 @@ const ARGON2_PASSES: u32 = 3;
 const ARGON2_LANES: u32 = 4;
 
 /// The key that seals the vault. Wiped when dropped, and never shown.
+#[derive(PartialEq, Eq)]
 pub struct MasterKey(Zeroizing<[u8; KEY_BYTES]>);
 
 /// How a key was derived from a passphrase: written down, so that the same can be done again.
@@ -34,7 +35,7 @@ pub(super) struct Derivation {
 /// Sealed bytes as they are kept; both in base64.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Sealed {
-    nonce: String,
+    pub nonce: String,
     text: String,
 }
 

@@ -109,6 +109,28 @@ pub enum VaultError {
     /// Others changed the vault's key again and again while this node was opening it.
     #[error("several nodes created the vault at the same time; restart this node")]
     KeyContended,
+    /// The key was rotated without this node.
+    #[error(
+        "this node has not received the current key of the secrets; start a node that has the key, or copy \
+         vault.keys from its data folder and restart this node"
+    )]
+    KeyAbsent,
+    #[error(
+        "the file {} contains no keys of this vault; replace the file with that of another node", path.display()
+    )]
+    KeysUnreadable { path: PathBuf },
+    #[error("the key of the secrets cannot be rotated yet; first finish the upgrade of all nodes")]
+    EarlierRelease,
+    #[error(
+        "the key of the secrets was not rotated, because these nodes did not store the new key: {nodes}. Check \
+         them with `troupe status`, and retry"
+    )]
+    KeyNotStored { nodes: String },
+    #[error(
+        "the limit of {} keys is reached; to get a new key, restore a backup into a new cluster",
+        super::rotation::KEYS_MAX
+    )]
+    TooManyKeys,
     #[error(transparent)]
     Store(#[from] StoreError),
     /// The write was not taken.
@@ -126,7 +148,9 @@ impl Coded for VaultError {
             Self::Template(TemplateError::Name { .. }) | Self::Outside { .. } => Code::InvalidName,
             Self::Source(error) => error.code(),
             Self::Template(_) => Code::InvalidSecretTemplate,
-            Self::TooLarge { .. } | Self::Full { .. } => Code::RecordTooLarge,
+            Self::TooLarge { .. } | Self::Full { .. } | Self::TooManyKeys => Code::RecordTooLarge,
+            Self::EarlierRelease => Code::WireVersionUnsupported,
+            Self::KeyNotStored { .. } => Code::NoQuorum,
             Self::KeyMissing { .. }
             | Self::KeyWrong { .. }
             | Self::KeyUnreadable { .. }
@@ -134,6 +158,8 @@ impl Coded for VaultError {
             | Self::PassphraseNeeded
             | Self::PassphraseUnneeded
             | Self::ClusterKeyWrong
+            | Self::KeyAbsent
+            | Self::KeysUnreadable { .. }
             | Self::Tampered { .. } => Code::VaultSealed,
             Self::PassphraseShort => Code::InvalidSetting,
             Self::Crypto { .. } => Code::Internal,

@@ -1,7 +1,8 @@
-//! Where the vault's key comes from, and the check that it is the right one before anything is sealed or opened with it.
+//! Where the vault's first key comes from, and the check that it is the right one before anything is sealed or opened with it.
 //!
 //! The record `meta` of the vault's tree holds a known text, sealed with the key, and how the key is come by: derived from a
-//! passphrase, or kept there itself, sealed with the cluster's key. So a wrong key is found at the start of the node, not at the first use of a secret.
+//! passphrase, or kept there itself, sealed with the cluster's key. So a wrong key is found at the start of the node,
+//! not at the first use of a secret.
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -24,12 +25,12 @@ pub(super) const PASSPHRASE_CHARS_MIN: usize = 12;
 
 const KEY_FILE: &str = "vault.key";
 /// No secret can have this name: it has a space.
-const CHECK_NAME: &str = "vault check";
+pub(super) const CHECK_NAME: &str = "vault check";
 const CHECK_TEXT: &str = "the key fits";
 pub(super) const WRAPPED_NAME: &str = "vault key";
 const CLUSTER: &str = "cluster key";
 /// How often the key's record may be another than it was a moment ago.
-const ATTEMPTS_MAX: u32 = 8;
+pub(super) const ATTEMPTS_MAX: u32 = 8;
 
 /// The key that only the nodes of a cluster have. Wiped when dropped, and never shown.
 #[derive(Clone)]
@@ -59,11 +60,10 @@ pub enum KeySource {
     Passphrase(SecretString),
 }
 
-/// The key of a vault, verified. Never shown.
-#[derive(Clone)]
-pub struct VaultKey {
-    master: Arc<MasterKey>,
-    source: &'static str,
+/// The key with which a vault was created, verified. Never shown.
+pub(super) struct FirstKey {
+    pub master: Arc<MasterKey>,
+    pub source: &'static str,
 }
 
 /// The vault's record `meta`, as it was read.
@@ -107,14 +107,9 @@ impl Meta {
     }
 }
 
-impl VaultKey {
-    /// Reads, makes or derives the key and checks that it is the one which the store's secrets are sealed with. In a
-    /// cluster, call it once this node has caught up with the log.
-    ///
-    /// # Errors
-    /// When the key file is missing although there are secrets, when others may read it, or when key or passphrase are
-    /// not the right ones.
-    pub async fn open(store: &Store, source: KeySource) -> Result<Self, VaultError> {
+impl FirstKey {
+    /// Reads, makes or derives the key and checks that it is the one of this store.
+    pub(super) async fn open(store: &Store, source: KeySource) -> Result<Self, VaultError> {
         let path = store.folder().join(KEY_FILE);
         for _ in 0..ATTEMPTS_MAX {
             let meta = Meta::read(store)?;
@@ -216,21 +211,13 @@ impl VaultKey {
             derivation,
             check: check(&self.master)?,
             wrapped_key,
+            rotated_check: None,
         })
-    }
-
-    pub(super) fn master(&self) -> &MasterKey {
-        &self.master
-    }
-
-    /// Where it comes from, for people.
-    pub(super) fn describe(&self) -> &'static str {
-        self.source
     }
 }
 
-/// Whether a key is the one of this vault.
-pub(super) fn fits(meta: &VaultMeta, master: &MasterKey) -> bool {
+/// Whether a key is the first one of this vault.
+fn fits(meta: &VaultMeta, master: &MasterKey) -> bool {
     cipher::open(master, CHECK_NAME, &meta.check).is_ok()
 }
 

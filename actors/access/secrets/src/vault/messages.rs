@@ -12,7 +12,7 @@ use troupe_runtime::{Deadline, Mailbox, Reply};
 use troupe_store::{Change, RecordBatch, ReplicatedTree, TreeChange, TreeFeed, WriteError};
 use zeroize::Zeroizing;
 
-use super::key::VaultKey;
+use super::ring::VaultKey;
 use super::state::{VaultRecord, append, name_of, record_key};
 use super::{VaultError, cipher};
 use crate::secret_sources::SecretSources;
@@ -85,7 +85,7 @@ pub enum VaultMessage {
 pub struct VaultHandle {
     mailbox: Mailbox<VaultMessage>,
     view: Arc<ArcSwap<Vec<SecretInfo>>>,
-    secrets: ReplicatedTree<VaultRecord>,
+    pub(super) secrets: ReplicatedTree<VaultRecord>,
     key: VaultKey,
     sources: SecretSources,
 }
@@ -126,8 +126,11 @@ impl VaultHandle {
     /// # Errors
     /// When it is above [`SECRET_BYTES_MAX`](crate::secret_sources::SECRET_BYTES_MAX), the vault is full, or the store fails.
     pub async fn put(&self, name: SecretName, value: SecretString) -> Result<SecretInfo, VaultError> {
-        self.change(|reply| VaultMessage::Put { name, value, reply })
-            .await
+        let put = || {
+            let (name, value) = (name.clone(), value.clone());
+            self.change(move |reply| VaultMessage::Put { name, value, reply })
+        };
+        self.key.retrying(put).await
     }
 
     /// Seals a secret and keeps it in place of this value, and of no other. It is durable when this returns.
@@ -140,30 +143,35 @@ impl VaultHandle {
         expected: SecretString,
         value: SecretString,
     ) -> Result<SecretInfo, VaultError> {
-        let replaced = self.mailbox.ask(
-            |reply| VaultMessage::Replace {
-                name,
-                expected,
-                value,
-                reply,
-            },
-            Deadline::within(WRITE_WITHIN),
-        );
-        replaced.await?
+        let replace = || {
+            let (name, expected, value) = (name.clone(), expected.clone(), value.clone());
+            self.ask(
+                move |reply| VaultMessage::Replace {
+                    name,
+                    expected,
+                    value,
+                    reply,
+                },
+                Deadline::within(WRITE_WITHIN),
+            )
+        };
+        self.key.retrying(replace).await
     }
 
     /// Seals a secret and gives the records that keep it, to be written in one batch with what refers to it. Until then
-    /// nothing has happened.
+    /// nothing has happened. The batch has a conflict if the key is rotated meanwhile.
     ///
     /// # Errors
     /// As [`put`](Self::put), but for the writing.
     pub async fn seal(&self, name: SecretName, value: SecretString) -> Result<RecordBatch, VaultError> {
-        self.mailbox
-            .ask(
-                |reply| VaultMessage::Seal { name, value, reply },
+        let seal = || {
+            let (name, value) = (name.clone(), value.clone());
+            self.ask(
+                move |reply| VaultMessage::Seal { name, value, reply },
                 Deadline::within(WRITE_WITHIN),
             )
-            .await?
+        };
+        self.key.retrying(seal).await
     }
 
     /// The records that forget a secret, if there, to be written in one batch with what no longer refers to it.
@@ -186,10 +194,12 @@ impl VaultHandle {
         let VaultRecord::Secret(mut secret) = stored.value else {
             return Err(not_found());
         };
-        let clear = cipher::open(self.key.master(), from.as_str(), &secret.sealed)?;
-        secret.sealed = cipher::seal(self.key.master(), to.as_str(), clear.as_bytes())?;
+        let clear = self.key.decrypt(from.as_str(), &secret.sealed)?;
+        let current = self.key.current()?;
+        secret.sealed = cipher::seal(&current.key, to.as_str(), clear.as_bytes())?;
         secret.name = to.clone();
-        let mut batch = RecordBatch::default();
+        secret.first_nonce = None;
+        let mut batch = current.batch;
         self.secrets
             .guard_into(&mut batch, &record_key(from), Some(stored.version));
         self.secrets
@@ -230,9 +240,9 @@ impl VaultHandle {
     /// Encrypts a text that is stored outside the vault. It opens only for the same `purpose`.
     ///
     /// # Errors
-    /// When the operating system has no random numbers.
+    /// When this node lacks the current key, or the operating system has no random numbers.
     pub fn seal_text(&self, purpose: &str, clear: &str) -> Result<String, VaultError> {
-        let sealed = cipher::seal(self.key.master(), purpose, clear.as_bytes())?;
+        let sealed = cipher::seal(&self.key.current()?.key, purpose, clear.as_bytes())?;
         Ok(serde_json::json!(sealed).to_string())
     }
 
@@ -244,7 +254,7 @@ impl VaultHandle {
         let sealed = serde_json::from_str(sealed).map_err(|_| VaultError::Tampered {
             name: purpose.to_owned(),
         })?;
-        cipher::open(self.key.master(), purpose, &sealed)
+        self.key.decrypt(purpose, &sealed)
     }
 
     /// Whether a secret has this value.
@@ -252,7 +262,7 @@ impl VaultHandle {
         let Ok(Some(VaultRecord::Secret(secret))) = self.secrets.get(&record_key(name)) else {
             return false;
         };
-        let clear = cipher::open(self.key.master(), name.as_str(), &secret.sealed);
+        let clear = self.key.decrypt(name.as_str(), &secret.sealed);
         clear.is_ok_and(|clear| clear.as_str() == value.expose_secret())
     }
 
@@ -283,15 +293,20 @@ impl VaultHandle {
         let _ = refreshed.await;
     }
 
+    async fn ask<T: Send>(
+        &self,
+        question: impl FnOnce(Reply<Result<T, VaultError>>) -> VaultMessage,
+        deadline: Deadline,
+    ) -> Result<T, VaultError> {
+        self.mailbox.ask(question, deadline).await?
+    }
+
     /// Changes something, and answers once all nodes show it.
     async fn change<T: Send>(
         &self,
         question: impl FnOnce(Reply<Result<T, VaultError>>) -> VaultMessage,
     ) -> Result<T, VaultError> {
-        let changed = self
-            .mailbox
-            .ask(question, Deadline::within(WRITE_WITHIN))
-            .await??;
+        let changed = self.ask(question, Deadline::within(WRITE_WITHIN)).await?;
         self.secrets.show_everywhere().await;
         Ok(changed)
     }
@@ -357,17 +372,18 @@ impl VaultHandle {
         user: &str,
         deadline: Deadline,
     ) -> Result<SecretString, VaultError> {
-        let (template, user) = (template.clone(), user.to_owned());
-        self.mailbox
-            .ask(
-                |reply| VaultMessage::Resolve {
+        let resolve = || {
+            let (template, user) = (template.clone(), user.to_owned());
+            self.ask(
+                move |reply| VaultMessage::Resolve {
                     template,
                     user,
                     reply,
                 },
                 deadline,
             )
-            .await?
+        };
+        self.key.retrying(resolve).await
     }
 
     /// Fills in a template that no server uses.

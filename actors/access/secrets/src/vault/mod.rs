@@ -2,7 +2,7 @@
 //!
 //! Each secret is sealed with XChaCha20-Poly1305 under the vault's key, with its name as associated data, so that one
 //! secret's bytes cannot be passed off as another's. The key is sealed with that of the cluster, or derived from
-//! a passphrase with Argon2id (`key`).
+//! a passphrase with Argon2id (`key`), until a rotation (`rotation`) replaces it with one that only the members have (`ring`).
 //!
 //! Clear text exists here, in the answer to [`VaultHandle::resolve`], and in the upstream that asked; both are wiped when
 //! dropped. Nothing in this folder has a `Debug`, `Display` or `Serialize` that shows it. What the vault does not do: decide
@@ -36,6 +36,8 @@ mod cipher;
 mod error;
 mod key;
 mod messages;
+mod ring;
+mod rotation;
 mod state;
 
 #[cfg(test)]
@@ -43,8 +45,9 @@ mod tests;
 
 pub use backup::{BackupKey, WrappedKey};
 pub use error::VaultError;
-pub use key::{ClusterKey, KeySource, VaultKey};
+pub use key::{ClusterKey, KeySource};
 pub use messages::{VaultHandle, VaultMessage};
+pub use ring::{KeyPeers, VaultKey};
 
 use state::{Usage, VaultRecord, VaultState};
 
@@ -130,6 +133,7 @@ impl Actor for Vault {
             VaultMessage::CatchUp
         });
         ctx.spawn("follow the replicated secrets", nudges);
+        ctx.spawn("fetch new keys", self.key.clone().follow());
         self.state = load(&self.secrets, &self.usage)?;
         self.publish();
         Ok(())
@@ -193,7 +197,13 @@ impl Actor for Vault {
             } => {
                 self.catch_up().await?; // the caller may refer to a secret that was just written
                 let now = jiff::Timestamp::now().into();
-                reply.send(self.state.resolve(self.key.master(), &template, &user, now));
+                let key = &self.key;
+                reply.send(self.state.resolve(
+                    |name, sealed| key.decrypt(name, sealed),
+                    &template,
+                    &user,
+                    now,
+                ));
                 if !self.writes_usage && self.state.has_fresh_usage() {
                     self.writes_usage = true;
                     let _timer = ctx.send_after(USAGE_WRITE_EVERY, VaultMessage::WriteUsage);
@@ -266,11 +276,12 @@ impl Vault {
     fn seal(&self, name: SecretName, value: &SecretString) -> Result<RecordBatch, VaultError> {
         let clear = value.expose_secret();
         self.state.refuse_put(&name, clear.len(), self.secrets_max)?;
-        let sealed = cipher::seal(self.key.master(), name.as_str(), clear.as_bytes())?;
+        let current = self.key.current()?;
+        let sealed = cipher::seal(&current.key, name.as_str(), clear.as_bytes())?;
         let secret = self
             .state
             .next_secret(name, sealed, jiff::Timestamp::now().into());
-        let mut batch = RecordBatch::default();
+        let mut batch = current.batch;
         let key = state::record_key(&secret.name);
         self.secrets
             .put_into(&mut batch, &key, &VaultRecord::Secret(secret))?;
@@ -290,7 +301,7 @@ impl Vault {
         let VaultRecord::Secret(secret) = there.value else {
             return Err(changed());
         };
-        let clear = cipher::open(self.key.master(), name.as_str(), &secret.sealed)?;
+        let clear = self.key.decrypt(name.as_str(), &secret.sealed)?;
         if clear.as_str() != expected.expose_secret() {
             return Err(changed());
         }

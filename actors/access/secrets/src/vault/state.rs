@@ -9,7 +9,7 @@ use troupe_protocol::time::Timestamp;
 use zeroize::Zeroizing;
 
 use super::VaultError;
-use super::cipher::{self, Derivation, MasterKey, Sealed};
+use super::cipher::{Derivation, Sealed};
 use crate::secret_sources::SECRET_BYTES_MAX;
 
 /// Users of a secret that are remembered.
@@ -47,6 +47,9 @@ pub(super) struct VaultMeta {
     /// The vault's key, sealed with the cluster's.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub wrapped_key: Option<Sealed>,
+    /// After a rotation: the known text, sealed with the current key. The other fields stay those of the first key.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub rotated_check: Option<Sealed>,
 }
 
 /// A secret as it is kept.
@@ -56,6 +59,9 @@ pub(super) struct SealedSecret {
     pub created_at: Timestamp,
     pub updated_at: Timestamp,
     pub sealed: Sealed,
+    /// If the value was encrypted again with another key: its first nonce, by which the audit log knows that it is the same value.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub first_nonce: Option<String>,
 }
 
 /// When and by whom a secret was used.
@@ -125,6 +131,7 @@ impl VaultState {
             created_at,
             updated_at: now,
             sealed,
+            first_nonce: None,
         }
     }
 
@@ -169,7 +176,7 @@ impl VaultState {
     /// Fills in a template and notes who used what.
     pub(super) fn resolve(
         &mut self,
-        key: &MasterKey,
+        decrypt: impl Fn(&str, &Sealed) -> Result<Zeroizing<String>, VaultError>,
         template: &SecretTemplate,
         user: &str,
         now: Timestamp,
@@ -178,7 +185,7 @@ impl VaultState {
         for part in template.parts() {
             match part {
                 TemplatePart::Literal(text) => append(&mut filled, &text),
-                TemplatePart::Secret(name) => append(&mut filled, &self.open(key, &name, user, now)?),
+                TemplatePart::Secret(name) => append(&mut filled, &self.open(&decrypt, &name, user, now)?),
             }
         }
         self.resolved += 1;
@@ -187,7 +194,7 @@ impl VaultState {
 
     fn open(
         &mut self,
-        key: &MasterKey,
+        decrypt: impl Fn(&str, &Sealed) -> Result<Zeroizing<String>, VaultError>,
         name: &SecretName,
         user: &str,
         now: Timestamp,
@@ -196,7 +203,7 @@ impl VaultState {
             self.missed += 1;
             return Err(VaultError::NotFound { name: name.clone() });
         };
-        let clear = cipher::open(key, name.as_str(), &entry.secret.sealed)?;
+        let clear = decrypt(name.as_str(), &entry.secret.sealed)?;
         entry.use_by(user, now);
         Ok(clear)
     }
@@ -256,6 +263,7 @@ pub(super) fn append(filled: &mut Zeroizing<String>, text: &str) {
 mod tests {
     #![allow(clippy::unwrap_used)]
     use super::*;
+    use crate::vault::cipher::{self, MasterKey};
     use secrecy::ExposeSecret;
 
     fn name(text: &str) -> SecretName {
@@ -280,7 +288,12 @@ mod tests {
     fn resolve(state: &mut VaultState, key: &MasterKey, template: &str) -> Result<String, VaultError> {
         let template = SecretTemplate::new(template).unwrap();
         Ok(state
-            .resolve(key, &template, "server/x", at(2))?
+            .resolve(
+                |name, sealed| cipher::open(key, name, sealed),
+                &template,
+                "server/x",
+                at(2),
+            )?
             .expose_secret()
             .to_owned())
     }
@@ -319,7 +332,12 @@ mod tests {
         let (mut state, key) = with(&[("a", "alpha"), ("b", "beta")]);
         for user in ["one", "two", "three", "four", "five", "six", "two"] {
             state
-                .resolve(&key, &SecretTemplate::of_secret(&name("a")), user, at(5))
+                .resolve(
+                    |name, sealed| cipher::open(&key, name, sealed),
+                    &SecretTemplate::of_secret(&name("a")),
+                    user,
+                    at(5),
+                )
                 .unwrap();
         }
         let info = &state.list()[0];

@@ -1,8 +1,8 @@
-//! Conversations on the disk, the same on all nodes: one record for each, and one for each step of each turn.
+//! Conversations on the disk, the same on all nodes: one record for each, and one for the steps of each write.
 //!
-//! The steps tell a node that continues a turn after a crash how far it came. A step is written only where there is none of its number: if a
-//! former owner is still at work, one of the two gets a conflict. State is **owned** by the conversation's actor, which rebuilds it
-//! from here.
+//! The steps tell a node that continues a turn after a crash how far it came. A record has the number of its first step, and is written
+//! only where there is none of that number. Every writer continues after a whole record, so if a former owner is still at work, one of
+//! the two gets a conflict. State is **owned** by the conversation's actor, which rebuilds it from here.
 
 pub(super) mod contents;
 mod index;
@@ -13,8 +13,10 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use parking_lot::Mutex;
+use troupe_cluster::ClusterHandle;
 use troupe_protocol::access::Principal;
-use troupe_protocol::event::{FlowEvent, FlowStep};
+use troupe_protocol::cluster::ClusterFormat;
+use troupe_protocol::event::{FlowEvent, FlowStep, StepsRecord};
 use troupe_protocol::id::{ConversationId, TurnId};
 use troupe_runtime::Deadline;
 use troupe_store::replicated::{RecordVersion, TreeFeed, Versioned, WRITE_WITHIN};
@@ -36,7 +38,7 @@ pub const TREES: &[&str] = &[CONVERSATIONS_TREE, STEPS_TREE, UNFINISHED_TREE];
 const CHANGE_TRIES: u32 = 3;
 /// How long a majority may take to confirm what was acknowledged.
 const LINEARIZE_WITHIN: Duration = Duration::from_secs(2);
-/// Steps removed with one write, and as many contents.
+/// Records of steps removed with one write, and as many contents.
 const REMOVED_AT_ONCE: usize = 512;
 /// The steps of one write, in bytes of JSON with their keys. The rest of the write is for records that belong to them.
 const STEPS_BYTES_MAX: usize = 160 * 1024;
@@ -51,12 +53,14 @@ pub(super) type ToSave = (ConversationRecord, Option<RecordVersion>);
 #[derive(Clone)]
 pub struct ConversationTrees {
     store: Store,
+    /// Without it, steps are written as every release reads them.
+    pub(super) cluster: Option<ClusterHandle>,
     /// New conversations of this node. Their first change stores them.
     unstored: Arc<Mutex<HashMap<ConversationId, ConversationRecord>>>,
     last_saved: ReplicatedTree<LastSaved>,
     instructions: ReplicatedTree<InstructionsRecord>,
     conversations: ReplicatedTree<ConversationRecord>,
-    steps: ReplicatedTree<FlowEvent>,
+    steps: ReplicatedTree<StepsRecord>,
     unfinished: ReplicatedTree<Unfinished>,
     pub(super) contents: Contents,
     pub(super) index: ConversationIndex,
@@ -68,6 +72,7 @@ impl ConversationTrees {
         let conversations = store.replicated(CONVERSATIONS_TREE, SCHEMA_VERSION);
         Ok(Self {
             store: store.clone(),
+            cluster: None,
             unstored: Arc::default(),
             contents: Contents::open(store),
             index: ConversationIndex::open(&conversations)?,
@@ -261,26 +266,24 @@ impl ConversationTrees {
     /// could repeat a call.
     pub fn steps(&self, id: ConversationId) -> Result<Vec<FlowEvent>, StoreError> {
         let prefix = format!("{id}/");
-        let steps: Result<BTreeMap<String, FlowEvent>, StoreError> =
-            self.steps.scan_prefix(&prefix).collect();
-        let steps = steps?;
+        let records = self.steps.scan_prefix(&prefix);
+        let mut records = records.collect::<Result<BTreeMap<_, _>, _>>()?;
         let mut incomplete = BTreeSet::new();
         for key in self.steps.keys_with_prefix(&prefix) {
             let key = key?;
-            if !steps.contains_key(&key) {
+            if !records.contains_key(&key) {
                 incomplete.insert(turn_prefix(&key).to_owned());
             }
         }
-        let complete = steps
-            .into_iter()
-            .filter(|(key, _)| !incomplete.contains(turn_prefix(key)));
-        Ok(complete.map(|(_, step)| step).collect())
+        records.retain(|key, _| !incomplete.contains(turn_prefix(key)));
+        Ok(records.into_values().flat_map(StepsRecord::unpack).collect())
     }
 
     /// The steps of one turn.
     pub fn steps_of_turn(&self, id: ConversationId, turn: TurnId) -> Result<Vec<FlowEvent>, StoreError> {
-        let steps = self.steps.scan_prefix(&format!("{id}/{turn}/"));
-        steps.map(|entry| Ok(entry?.1)).collect()
+        let records = self.steps.scan_prefix(&format!("{id}/{turn}/"));
+        let records = records.collect::<Result<Vec<_>, _>>()?.into_iter();
+        Ok(records.flat_map(|(_, record)| record.unpack()).collect())
     }
 
     /// Writes steps of a turn, all or none, the first as the `number`th. The same write marks the turn as begun with its
@@ -307,7 +310,22 @@ impl ConversationTrees {
         content: Option<PreparedContent>,
         summarise: impl Fn(&mut ConversationRecord),
     ) -> Result<Option<ConversationRecord>, WriteError> {
-        let mut batch = self.steps_batch(number, steps, begun)?;
+        let cluster = self.cluster.as_ref();
+        let format = cluster.map_or(ClusterFormat::V1, |cluster| cluster.membership().format());
+        let mut batch = RecordBatch::default();
+        for (position, record) in StepsRecord::pack(steps, format) {
+            let (first, number) = (&steps[position], number + position);
+            let key = format!("{}/{}/{number:06}", first.conversation_id, first.turn_id);
+            self.steps.guard_into(&mut batch, &key, None);
+            self.steps.put_into(&mut batch, &key, &record)?;
+        }
+        let conversation = steps.last().map(|last| last.conversation_id.to_string());
+        let is_over = steps.last().is_some_and(is_end);
+        match (conversation, begun) {
+            (Some(key), None) if is_over => self.unfinished.remove_into(&mut batch, &key),
+            (Some(key), Some(begun)) if !is_over => self.unfinished.put_into(&mut batch, &key, begun)?,
+            _ => {}
+        }
         if let Some(content) = &content {
             self.contents.put_into(&mut batch, content)?;
         }
@@ -317,41 +335,14 @@ impl ConversationTrees {
         }
     }
 
-    fn steps_batch(
-        &self,
-        number: usize,
-        steps: &[FlowEvent],
-        begun: Option<&Unfinished>,
-    ) -> Result<RecordBatch, StoreError> {
-        let mut batch = RecordBatch::default();
-        for (number, step) in (number..).zip(steps) {
-            let key = format!("{}/{}/{number:06}", step.conversation_id, step.turn_id);
-            self.steps.guard_into(&mut batch, &key, None);
-            self.steps.put_into(&mut batch, &key, step)?;
-        }
-        let conversation = steps.last().map(|last| last.conversation_id.to_string());
-        let is_over = steps.last().is_some_and(is_end);
-        match (conversation, begun) {
-            (Some(key), None) if is_over => self.unfinished.remove_into(&mut batch, &key),
-            (Some(key), Some(begun)) if !is_over => self.unfinished.put_into(&mut batch, &key, begun)?,
-            _ => {}
-        }
-        Ok(batch)
-    }
-
     /// Removes the steps of a turn.
     pub async fn remove_turn(&self, id: ConversationId, turn_id: TurnId) -> Result<(), WriteError> {
-        self.remove_steps(&format!("{id}/{turn_id}/"), RecordBatch::default())
-            .await
+        self.remove_steps(&format!("{id}/{turn_id}/"), None).await
     }
 
     /// Removes a conversation with all its steps.
     pub async fn remove(&self, id: ConversationId) -> Result<(), WriteError> {
-        // The record with the first write: without it the steps are unreachable, and a crash in between shows nothing half deleted.
-        let mut batch = RecordBatch::default();
-        self.conversations.remove_into(&mut batch, &id.to_string());
-        self.unfinished.remove_into(&mut batch, &id.to_string());
-        self.remove_steps(&format!("{id}/"), batch).await
+        self.remove_steps(&format!("{id}/"), Some(&id.to_string())).await
     }
 
     /// The conversations with an unfinished turn.
@@ -374,19 +365,30 @@ impl ConversationTrees {
         self.unfinished.remove(&id.to_string()).await
     }
 
-    /// Removes steps and their contents, the first of them in one write with `batch`.
-    async fn remove_steps(&self, prefix: &str, mut batch: RecordBatch) -> Result<(), WriteError> {
+    /// Removes steps and their contents, and the conversation with this key. Its record goes with the last write, so that a repeat
+    /// after a crash finds the rest. Its turn ends with the first: going on from a part of the steps could repeat a call.
+    async fn remove_steps(&self, prefix: &str, conversation: Option<&str>) -> Result<(), WriteError> {
         loop {
+            let mut batch = RecordBatch::default();
             for key in self.contents.tree.keys_with_prefix(prefix).take(REMOVED_AT_ONCE) {
                 self.contents.tree.remove_into(&mut batch, &key?);
             }
             for key in self.steps.keys_with_prefix(prefix).take(REMOVED_AT_ONCE) {
                 self.steps.remove_into(&mut batch, &key?);
             }
-            if batch.is_empty() {
+            let is_last = batch.changes.len() < REMOVED_AT_ONCE;
+            if let Some(key) = conversation {
+                self.unfinished.remove_into(&mut batch, key);
+                if is_last {
+                    self.conversations.remove_into(&mut batch, key);
+                }
+            }
+            if !batch.is_empty() {
+                self.write(batch).await?;
+            }
+            if is_last {
                 return Ok(());
             }
-            self.write(std::mem::take(&mut batch)).await?;
         }
     }
 }

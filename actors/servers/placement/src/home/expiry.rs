@@ -22,7 +22,8 @@ pub(crate) async fn run(shared: Arc<Shared>) {
     }
 }
 
-async fn delete_expired(shared: &Shared) -> Result<(), PlacementError> {
+pub(crate) async fn delete_expired(shared: &Shared) -> Result<(), PlacementError> {
+    shared.upstreams.remove_outdated_homes();
     let registry = &shared.registry;
     for summary in registry.set_aside().all()? {
         let Some(name) = summary.folder.as_deref().filter(|_| !summary.keeps_folder()) else {

@@ -17,7 +17,7 @@ use super::archive::{self, Listing};
 use crate::error::PlacementError;
 use crate::shared::{Shared, now};
 
-const SET_ASIDE: &str = ".set-aside";
+pub(super) const SET_ASIDE: &str = ".set-aside";
 /// How long an archive stays that the record does not name: another node may be reading it, or its record may be on its way.
 const UNUSED_COPY_KEPT: Duration = Duration::from_secs(30);
 
@@ -109,15 +109,20 @@ impl Folders {
         Ok(Some(format!("servers/{SET_ASIDE}/{name}")))
     }
 
-    /// Removes the archives that are no longer needed, and what unfinished work has left.
+    /// The archives that are no longer needed, and what unfinished work has left.
+    pub(super) fn copies_except(&self, needed: Option<&BlobId>) -> Vec<PathBuf> {
+        let entries = fs::read_dir(self.copies()).into_iter().flatten().flatten();
+        let unneeded = entries.filter(|entry| needed.is_none_or(|id| entry.file_name() != id.as_str()));
+        unneeded.map(|entry| entry.path()).collect()
+    }
+
+    /// Removes those of them that are old enough.
     pub(super) fn remove_copies_except(&self, needed: Option<&BlobId>) {
-        for entry in fs::read_dir(self.copies()).into_iter().flatten().flatten() {
-            let written = entry.metadata().and_then(|metadata| metadata.modified());
-            let is_old =
-                written.is_ok_and(|written| written.elapsed().is_ok_and(|age| age > UNUSED_COPY_KEPT));
-            if is_old && needed.is_none_or(|id| entry.file_name() != id.as_str()) {
+        for path in self.copies_except(needed) {
+            let written = fs::symlink_metadata(&path).and_then(|metadata| metadata.modified());
+            if written.is_ok_and(|written| written.elapsed().is_ok_and(|age| age > UNUSED_COPY_KEPT)) {
                 // The next round tries again.
-                let _ = fs::remove_file(entry.path()).or_else(|_| fs::remove_dir_all(entry.path()));
+                let _ = fs::remove_file(&path).or_else(|_| fs::remove_dir_all(&path));
             }
         }
     }

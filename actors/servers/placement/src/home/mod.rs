@@ -7,12 +7,13 @@
 //! # Layout
 //! - `archive`: a folder as one file; `folders`: where a node keeps folders and archives
 //! - `acquire`: how a node becomes the holder; `copy`: what the holder does; `transfer`: archives between nodes
-//! - `backup`: homes in backups; `expiry`: the end of what removals have set aside
+//! - `backup`: homes in backups; `expiry`: the end of what removals have set aside; `erase`: the homes of an erased user
 
 mod acquire;
 mod archive;
 mod backup;
 mod copy;
+mod erase;
 pub(crate) mod expiry;
 mod folders;
 mod transfer;

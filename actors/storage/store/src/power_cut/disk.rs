@@ -16,6 +16,7 @@ pub(super) enum Change {
         name: PathBuf,
     },
     Folder {
+        inode: u64,
         name: PathBuf,
     },
     Rename {
@@ -65,7 +66,7 @@ impl Change {
         let mut name = || names.next().unwrap_or_default();
         let change = match kind {
             1 => Self::Create { inode, name: name() },
-            2 => Self::Folder { name: name() },
+            2 => Self::Folder { inode, name: name() },
             3 => Self::Rename {
                 from: name(),
                 to: name(),
@@ -185,7 +186,10 @@ impl Disk {
                     self.synchronous.is_some_and(|names| name.ends_with(names));
                 self.renamed.push(Naming::Make(name.clone(), Node::File(number)));
             }
-            Change::Folder { name } => self.renamed.push(Naming::Make(name.clone(), Node::Folder)),
+            Change::Folder { inode, name } => {
+                self.by_inode.remove(inode); // a removed file may have had it
+                self.renamed.push(Naming::Make(name.clone(), Node::Folder));
+            }
             Change::Rename { from, to } => self.renamed.push(Naming::Move(from.clone(), to.clone())),
             Change::Unlink { name } => self.renamed.push(Naming::Remove(name.clone())),
             Change::Write { inode, offset, data } => {
@@ -256,13 +260,14 @@ impl Naming {
                 names.insert(name.clone(), *node);
             }
             Self::Move(from, to) => {
-                if let Some(node) = names.remove(from) {
-                    names.insert(to.clone(), node);
+                for (name, node) in names.clone() {
+                    if let Ok(below) = name.strip_prefix(from) {
+                        names.remove(&name);
+                        names.insert(to.iter().chain(below).collect(), node);
+                    }
                 }
             }
-            Self::Remove(name) => {
-                names.remove(name);
-            }
+            Self::Remove(removed) => names.retain(|name, _| !name.starts_with(removed)),
         }
     }
 }

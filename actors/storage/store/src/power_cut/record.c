@@ -114,7 +114,8 @@ int mkdir(const char *path, mode_t mode) {
     int failed = (int)syscall(SYS_mkdirat, AT_FDCWD, path, mode), error = errno;
     if (!failed && is_below_root(path)) {
         struct iovec at = name(path);
-        record(FOLDER, 0, 0, &at, 1);
+        struct stat made;
+        record(FOLDER, stat(path, &made) ? 0 : made.st_ino, 0, &at, 1);
     }
     pthread_mutex_unlock(&order);
     errno = error;
@@ -133,9 +134,10 @@ int rename(const char *from, const char *to) {
     return failed;
 }
 
-int unlink(const char *path) {
+/* Only whole paths are recorded: of a folder that is removed with its content, that is the last step. */
+int unlinkat(int folder, const char *path, int flags) {
     pthread_mutex_lock(&order);
-    int failed = (int)syscall(SYS_unlinkat, AT_FDCWD, path, 0), error = errno;
+    int failed = (int)syscall(SYS_unlinkat, folder, path, flags), error = errno;
     if (!failed && is_below_root(path)) {
         struct iovec at = name(path);
         record(UNLINK, 0, 0, &at, 1);
@@ -143,6 +145,10 @@ int unlink(const char *path) {
     pthread_mutex_unlock(&order);
     errno = error;
     return failed;
+}
+
+int unlink(const char *path) {
+    return unlinkat(AT_FDCWD, path, 0);
 }
 
 ssize_t pwrite64(int file, const void *data, size_t length, off64_t offset) {

@@ -57,6 +57,8 @@ pub(crate) struct ReplicatedCore {
     raw: [Arc<dyn Tree>; 2],
     choice: Arc<dyn Tree>,
     in_use: RwLock<usize>,
+    /// Each installation of a snapshot holds a clone. Locked while the spare raw tree is emptied.
+    spare_claim: Mutex<Arc<()>>,
     /// Held while something is applied or a part of a snapshot is read.
     applying: Mutex<Applied>,
     feed: broadcast::Sender<Arc<AppliedChanges>>,
@@ -89,6 +91,7 @@ impl ReplicatedCore {
             raw: [tree(first)?, tree(second)?],
             choice: tree(CHOICE_TREE)?,
             in_use: RwLock::new(0),
+            spare_claim: Mutex::default(),
             applying: Mutex::default(),
             feed: broadcast::Sender::new(FEED_BATCHES_MAX),
             direct_writes: AtomicU64::new(0),
@@ -269,8 +272,24 @@ impl ReplicatedCore {
         Ok(())
     }
 
+    /// Empties the spare raw tree for a snapshot. Compactions leave that tree alone while the claim exists.
+    pub(super) fn claim_spare(&self, engine: &dyn Engine) -> Result<Arc<()>, StoreError> {
+        let claim = self.spare_claim.lock();
+        self.clear_spare(engine)?;
+        Ok(Arc::clone(&claim))
+    }
+
+    /// Removes the state before an installed snapshot, or the rest of an abandoned one.
+    pub(crate) fn clear_unused_spare(&self, engine: &dyn Engine) -> Result<(), StoreError> {
+        let claim = self.spare_claim.lock();
+        if Arc::strong_count(&claim) > 1 {
+            return Ok(());
+        }
+        self.clear_spare(engine)
+    }
+
     /// Empties the raw tree that is not in use.
-    pub(super) fn clear_spare(&self, engine: &dyn Engine) -> Result<(), StoreError> {
+    fn clear_spare(&self, engine: &dyn Engine) -> Result<(), StoreError> {
         const REMOVED_AT_ONCE: usize = 1_024;
         let spare = self.spare();
         let mut bulk = BulkSync::default();

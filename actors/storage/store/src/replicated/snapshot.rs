@@ -306,6 +306,7 @@ fn cut(bytes: &[u8], length: [u8; 4]) -> Result<(&[u8], &[u8]), String> {
 pub struct Installation {
     store: Store,
     core: Arc<ReplicatedCore>,
+    claim: Arc<()>,
     bulk: BulkSync,
     /// Records that this program cannot read, by their raw keys: registered once the snapshot is in use.
     unreadable: Vec<(Vec<u8>, Vec<u8>)>,
@@ -313,11 +314,12 @@ pub struct Installation {
 
 impl Installation {
     pub(super) fn begin(store: Store, core: Arc<ReplicatedCore>) -> Result<Self, StoreError> {
-        core.clear_spare(store.inner.engine.as_ref())?;
+        let claim = core.claim_spare(store.inner.engine.as_ref())?;
         let bulk = BulkSync::default();
         Ok(Self {
             store,
             core,
+            claim,
             bulk,
             unreadable: Vec::new(),
         })
@@ -366,12 +368,17 @@ impl Installation {
         let Self {
             store,
             core,
+            claim,
             unreadable,
             ..
         } = self;
         let swapped = Arc::clone(&core);
+        let swap = move || {
+            let _claim = claim; // until the swap, also if the caller gives up waiting
+            core.swap(index, &position)
+        };
         // Its records come before the swap in the engine's one log, so that after a crash the swap is not there without them.
-        store.committer().run(move || core.swap(index, &position)).await?;
+        store.committer().run(swap).await?;
         for (key, record) in unreadable {
             swapped.inspect(&key, &record);
         }

@@ -15,7 +15,7 @@ use super::core::Applying;
 use super::tree::{ReplicatedTree, WRITE_WITHIN};
 use crate::engine::EngineError;
 use crate::envelope::{self, RecordAddress};
-use crate::{Store, StoreError};
+use crate::{Change, Store, StoreError};
 
 const TREE: &str = "staged_batch";
 /// Two pieces fit into an entry.
@@ -68,6 +68,27 @@ impl Store {
         };
         self.write_hooked(hook, batch, Deadline::within(REPEATED_WITHIN))
             .await
+    }
+
+    /// Removes the pieces of an interrupted batch, which otherwise stay until the next large one. If there are pieces, this waits to see
+    /// whether their writer goes on.
+    ///
+    /// # Errors
+    /// As [`write_records`](Self::write_records).
+    pub async fn remove_abandoned_pieces(&self) -> Result<(), WriteError> {
+        let tree = staged_tree(self);
+        let pieces = || tree.scan_prefix("").collect::<Result<Vec<_>, _>>();
+        let before = pieces()?;
+        if before.is_empty() {
+            return Ok(());
+        }
+        tokio::time::sleep(WRITE_WITHIN).await;
+        if pieces()? != before {
+            return Ok(());
+        }
+        // Without guards, which would apply the batch. A writer that still goes on gets a conflict.
+        let removals: Vec<_> = before.into_iter().map(|(key, _)| Change::Remove(key)).collect();
+        tree.batch(removals).await
     }
 
     /// The deadline is that of a batch that fits into one entry. Pieces have their own.

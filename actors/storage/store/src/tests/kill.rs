@@ -14,6 +14,7 @@ use std::time::{Duration, Instant};
 
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
+use tokio::sync::Semaphore;
 use troupe_runtime::testkit::PATIENCE;
 
 use crate::*;
@@ -31,6 +32,7 @@ pub(super) const LANES: u64 = 4;
 /// A lane removes the record that it wrote so many steps before.
 const KEPT_STEPS: u64 = 40;
 pub(super) const FOLDER_VARIABLE: &str = "TROUPE_STORE_KILL_FOLDER";
+const STEPS_PER_COMPACTION: usize = 150;
 const SIGKILL: i32 = 9;
 
 #[derive(Debug, PartialEq, Serialize, Deserialize)]
@@ -96,6 +98,17 @@ impl Trees {
 #[test]
 #[ignore = "started by `acknowledged_records_survive_kills`"]
 fn writer() {
+    write(false);
+}
+
+/// As [`writer`], while one compaction follows the other.
+#[test]
+#[ignore = "started by `acknowledged_records_survive_kills_during_compactions`"]
+fn compacting_writer() {
+    write(true);
+}
+
+fn write(compacts: bool) {
     let Some(folder) = std::env::var_os(FOLDER_VARIABLE) else {
         return;
     };
@@ -106,12 +119,27 @@ fn writer() {
         .unwrap();
     runtime.block_on(async {
         let trees = Trees::open(Path::new(&folder));
-        futures::future::join_all((0..LANES).map(|lane| write_lane(&trees, lane))).await;
+        // A number of steps includes compactions, however slow these are.
+        let steps = Semaphore::new(if compacts { 0 } else { Semaphore::MAX_PERMITS });
+        let lanes = futures::future::join_all((0..LANES).map(|lane| write_lane(&trees, lane, &steps)));
+        if compacts {
+            tokio::join!(lanes, compact_again_and_again(&trees.store, &steps));
+        } else {
+            lanes.await;
+        }
     });
 }
 
-async fn write_lane(trees: &Trees, lane: u64) {
+async fn compact_again_and_again(store: &Store, steps: &Semaphore) {
+    loop {
+        steps.add_permits(STEPS_PER_COMPACTION);
+        store.compact().await.unwrap();
+    }
+}
+
+async fn write_lane(trees: &Trees, lane: u64, steps: &Semaphore) {
     for step in trees.pair(lane).0 + 1.. {
+        steps.acquire().await.unwrap().forget();
         if has_blob(step) {
             trees.store.blobs().put(Entry::blob(lane, step)).await.unwrap();
         }
@@ -133,17 +161,28 @@ async fn write_lane(trees: &Trees, lane: u64) {
 
 #[test]
 fn acknowledged_records_survive_kills() {
-    let kills = kills_wanted(40);
+    survive_kills("tests::kill::writer", kills_wanted(40), 60_000);
+}
+
+#[test]
+fn acknowledged_records_survive_kills_during_compactions() {
+    let interrupted = survive_kills("tests::kill::compacting_writer", kills_wanted(12), 600_000);
+    assert!(interrupted > 0, "no kill hit a compaction");
+}
+
+/// Returns how many kills interrupted a compaction.
+fn survive_kills(writer: &str, kills: u32, lives_us_max: u64) -> u32 {
     let folder = tempfile::tempdir().unwrap();
     let mut random = fastrand::Rng::with_seed(SEED);
     let mut acknowledged = [0_u64; LANES as usize];
-    let mut kills_while_writing = 0;
+    let (mut kills_while_writing, mut kills_while_compacting) = (0, 0);
     for round in 0..kills {
         let before = acknowledged;
         // One in four dies at some moment of its start (recovery included), the others while they write.
         let dies_early = random.u32(..4) == 0;
-        let lives = Duration::from_micros(random.u64(..60_000));
-        run_and_kill(folder.path(), dies_early, lives, &mut acknowledged);
+        let lives = Duration::from_micros(random.u64(..lives_us_max));
+        run_and_kill(writer, folder.path(), dies_early, lives, &mut acknowledged);
+        kills_while_compacting += u32::from(folder.path().join(crate::compaction::DRAFT_FOLDER).exists());
         kills_while_writing += u32::from(acknowledged != before);
         check(folder.path(), round, &mut acknowledged);
     }
@@ -155,13 +194,20 @@ fn acknowledged_records_survive_kills() {
     );
     let trees = Trees::open(folder.path());
     assert_eq!(trees.store.verify().unwrap().damaged, 0);
+    kills_while_compacting
 }
 
 /// Starts the writer, kills it, and notes the last acknowledged step of each lane.
-fn run_and_kill(folder: &Path, dies_early: bool, lives: Duration, acknowledged: &mut [u64; LANES as usize]) {
+fn run_and_kill(
+    writer: &str,
+    folder: &Path,
+    dies_early: bool,
+    lives: Duration,
+    acknowledged: &mut [u64; LANES as usize],
+) {
     let mut child = Command::new(std::env::current_exe().unwrap())
         // on one core the name of the test would come first on the line
-        .args(["--exact", "tests::kill::writer", "--ignored", "--nocapture", "--test-threads=2"])
+        .args(["--exact", writer, "--ignored", "--nocapture", "--test-threads=2"])
         .env(FOLDER_VARIABLE, folder)
         .stdout(Stdio::piped())
         .stderr(Stdio::null())

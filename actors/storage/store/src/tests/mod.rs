@@ -2,6 +2,7 @@
 
 mod bulk;
 mod commit;
+mod compaction;
 mod damage;
 mod kill;
 mod kill_apply;

@@ -24,10 +24,19 @@ fn acknowledged<'a>(said: &'a str, word: &'a str) -> impl Iterator<Item = Vec<u6
 
 #[test]
 fn acknowledged_records_and_blobs_survive_power_cuts() {
+    survive_power_cuts("tests::kill::writer");
+}
+
+#[test]
+fn compactions_survive_power_cuts() {
+    survive_power_cuts("tests::kill::compacting_writer");
+}
+
+fn survive_power_cuts(writer: &str) {
     let folder = tempfile::tempdir().unwrap();
     let folder = folder.path().join("data");
     std::fs::create_dir(&folder).unwrap();
-    let recording = Recording::of(&folder, "tests::kill::writer", kill::FOLDER_VARIABLE, 600);
+    let recording = Recording::of(&folder, writer, kill::FOLDER_VARIABLE, 600);
     recording.cuts(cuts_wanted(30), seed(), |cut, left, said| {
         let mut last = [0; kill::LANES as usize];
         for step in acknowledged(said, "acknowledged ") {

@@ -24,6 +24,16 @@ pub fn add(figures: &mut Figures, state: &ApiState, status: &NodeStatus) {
         "Stored records that the node skips because it cannot read them",
         u64::from(status.unreadable_records_total),
     );
+    figures.gauge(
+        "troupe_compaction_last_success_timestamp_seconds",
+        "Start of the latest successful compaction, or of the node's first run, in seconds since 1970",
+        unix_seconds(state.compaction.compacted_at()),
+    );
+    figures.gauge(
+        "troupe_compaction_failed",
+        "Whether the compaction has failed or is overdue",
+        state.compaction.warning().is_some(),
+    );
     backups(figures, state);
     secret_sources(figures, state);
 }

@@ -60,8 +60,8 @@ struct BackupQuery {
 }
 
 /// Downloads a consistent backup: servers, users, keys, access rules, limits, secrets, conversations and documents.
-/// It includes the files of documents. The cluster keeps running. Secrets are encrypted. To restore them in another
-/// cluster, set a passphrase in the header `troupe-backup-key`.
+/// It includes the files of documents. The cluster keeps running. Secrets are encrypted. A passphrase in the header
+/// `troupe-backup-key` encrypts the whole backup, and lets another cluster restore the secrets.
 #[utoipa::path(
     get, path = "/api/v1/cluster/backup", tag = "cluster", params(BackupQuery),
     responses((status = 200, content_type = "application/octet-stream", body = Vec<u8>))
@@ -128,9 +128,9 @@ struct RestoreQuery {
 
 /// Replaces all servers, users, keys, access rules, limits, secrets, conversations and documents with those of a
 /// backup. The cluster keeps its members and their keys, the caller's key, and the user who owns that key. Troupe
-/// checks the whole backup before it writes anything. The restore continues if the client disconnects. To restore the
-/// secrets in a backup from another cluster, send the passphrase of the backup, or the passphrase or key of that
-/// cluster, in the header `troupe-backup-key`.
+/// checks the whole backup before it writes anything. The restore continues if the client disconnects. Send the
+/// passphrase of an encrypted backup in the header `troupe-backup-key`. To restore the secrets in an unencrypted backup
+/// from another cluster, send the passphrase or key of that cluster there.
 #[utoipa::path(
     post, path = "/api/v1/cluster/restore", tag = "cluster", params(RestoreQuery),
     request_body(content = Vec<u8>, content_type = "application/octet-stream"),

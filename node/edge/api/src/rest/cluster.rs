@@ -11,7 +11,7 @@ use troupe_edge::{ApiError, ApiPath, ApiQuery, ApiResult, Caller, Proof};
 use troupe_policy::audit::NewAuditEvent;
 use troupe_protocol::{
     api::{Invitation, MemberCommand, MemberCommandRequest},
-    cluster::{ClusterStatus, Member, MemberState},
+    cluster::{ClusterStatus, Compactions, Member, MemberState},
     error::Code,
     id::NodeId,
     long_call::LongCallState,
@@ -24,6 +24,7 @@ use utoipa_axum::{router::OpenApiRouter, routes};
 use crate::everywhere;
 use crate::state::ApiState;
 
+pub const COMPACTIONS_PATH: &str = "/api/v1/cluster/compactions";
 /// How often a node that removes itself checks whether the removal has happened.
 const OWN_REMOVAL_INTERVAL: Duration = Duration::from_millis(50);
 
@@ -31,6 +32,7 @@ pub fn routes() -> OpenApiRouter<ApiState> {
     OpenApiRouter::new()
         .routes(routes!(show_cluster))
         .routes(routes!(invite))
+        .routes(routes!(compact))
         .routes(routes!(command_member))
         .routes(routes!(remove_member))
 }
@@ -59,6 +61,18 @@ async fn invite(State(state): State<ApiState>, caller: Caller) -> ApiResult<impl
             expires_in_ms: invitation.expires_in.as_millis() as u64,
         }),
     ))
+}
+
+/// Removes deleted data from the disks of all nodes, one node at a time, while the cluster serves. The response arrives
+/// when all nodes have compacted. If a node is down or fails, the others still compact, and the error names that node.
+#[utoipa::path(
+    post, path = "/api/v1/cluster/compactions", tag = "cluster", responses((status = 200, body = Compactions))
+)]
+async fn compact(State(state): State<ApiState>, caller: Caller) -> ApiResult<Json<Compactions>> {
+    let audited = state.auditing(&caller, "node.compact", "");
+    let compacted = state.compaction.compact_all().await;
+    audited.ended(&compacted);
+    Ok(Json(Compactions { nodes: compacted? }))
 }
 
 /// Drains a member, ends the drain, or changes whether the member votes. A drained member hands over its work, such as

@@ -15,6 +15,7 @@ mod language_model;
 pub mod log;
 mod models;
 pub mod openapi;
+pub mod personal_data;
 mod records;
 mod results;
 mod screen;
@@ -71,6 +72,7 @@ fn documented() -> OpenApiRouter<ApiState> {
         .merge(access::key_rotation::routes())
         .merge(access::on_behalf::routes())
         .merge(access::routes())
+        .merge(personal_data::routes())
         .merge(access::access_changes::routes())
         .merge(access::access_explanation::routes())
         .merge(setup::routes())

@@ -132,6 +132,7 @@ pub fn own_warnings(state: &ApiState, reports: &[ActorReport]) -> Vec<Warning> {
     warnings.extend(troupe_edge::withdrawals::warning(state));
     warnings.extend(cut_warning(state));
     warnings.extend(backup_warning(&state.backups.last()));
+    warnings.extend(state.compaction.warning());
     warnings.extend(DiskSpace::of(state.store.folder()).and_then(DiskSpace::warning));
     warnings.extend(capacity::usage(state).into_iter().filter_map(Usage::warning));
     warnings.extend(state.vault.sources().outages().filter_map(secret_source_warning));

@@ -32,7 +32,7 @@
 
 {#snippet passphraseField()}
   <label class="label">Passphrase<input type="password" class="field mt-1" autocomplete="off" bind:value={passphrase} /></label>
-  <p class="hint">Without a passphrase, only the cluster that made the backup can restore its secrets.</p>
+  <p class="hint">A backup with a passphrase is encrypted, and cannot be restored without it.</p>
 {/snippet}
 
 <section class="panel" aria-label="Backups">
@@ -56,7 +56,7 @@
 </section>
 {#if dialog === "backup"}
   <Confirm title="Download a backup" action="Download" danger={false} onconfirm={backUp} onclose={close}>
-    <p>Protect the file: secrets are encrypted, but conversations and documents are not.</p>
+    <p>Without a passphrase, conversations and documents are in clear text, and only this cluster can restore the secrets.</p>
     {@render passphraseField()}
   </Confirm>
 {:else if dialog === "restore"}

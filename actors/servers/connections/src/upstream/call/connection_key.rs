@@ -37,6 +37,11 @@ pub enum Owner<'a> {
 }
 
 impl Owner<'_> {
+    /// How the names of this owner's private home folders end.
+    pub fn digest(&self) -> String {
+        digest(&self.identity())
+    }
+
     /// The [identity](Principal::identity) of the principal.
     pub(in crate::upstream) fn identity(&self) -> String {
         match self {

@@ -7,7 +7,7 @@ use http::StatusCode;
 use secrecy::SecretString;
 use troupe_edge::{ApiError, ApiJson, ApiPath, ApiQuery, ApiResult, Caller};
 use troupe_protocol::{
-    access::{SecretInfo, SecretName, SecretSourceInfo},
+    access::{SecretInfo, SecretName, SecretSourceInfo, SecretsKeyRotation},
     api::{Page, PageQuery, PutSecret},
     error::Code,
     guard::Guard,
@@ -24,6 +24,7 @@ pub fn routes() -> OpenApiRouter<ApiState> {
     OpenApiRouter::new()
         .routes(routes!(list_secrets))
         .routes(routes!(put_secret, remove_secret))
+        .routes(routes!(rotate_secrets_key))
         .routes(routes!(list_secret_sources))
 }
 
@@ -124,6 +125,23 @@ async fn remove_secret(
     audited.ended(&removed);
     removed?;
     Ok(StatusCode::NO_CONTENT)
+}
+
+/// Encrypts all secrets with a new key, which removed nodes do not have.
+///
+/// Servers keep running. If the request fails or is interrupted, repeat it.
+#[utoipa::path(
+    post, path = "/api/v1/secret-key/rotate", tag = "secrets",
+    responses((status = 200, body = SecretsKeyRotation))
+)]
+async fn rotate_secrets_key(
+    State(state): State<ApiState>,
+    caller: Caller,
+) -> ApiResult<Json<SecretsKeyRotation>> {
+    let audited = state.auditing(&caller, "secret.rotate_key", "");
+    let rotated = state.vault.rotate_key().await;
+    audited.ended(&rotated);
+    Ok(Json(rotated?))
 }
 
 /// Lists the external sources of secrets, such as HashiCorp Vault, and whether each source responds.

@@ -130,6 +130,7 @@ fn who(state: &ApiState, principal: &Principal) -> Me {
         version: env!("CARGO_PKG_VERSION").to_owned(),
         public_url: state.address.public_url().map(str::to_owned),
         issues_tokens: state.issues_tokens(),
+        is_restricted: principal.is_restricted,
     }
 }
 

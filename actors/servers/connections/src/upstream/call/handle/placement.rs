@@ -41,6 +41,13 @@ impl UpstreamsHandle {
         Some(self.connection_pool.settings.server_files.as_ref()?.named(folder))
     }
 
+    /// Begins to delete the home folders of removed servers whose time is over.
+    pub fn remove_outdated_homes(&self) {
+        if let Some(files) = &self.connection_pool.settings.server_files {
+            files.remove_outdated_homes();
+        }
+    }
+
     /// A folder beside those of the servers. What a killed node leaves of it is removed at the next start.
     ///
     /// # Errors

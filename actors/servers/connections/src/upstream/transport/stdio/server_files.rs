@@ -63,6 +63,10 @@ impl ServerFiles {
         homes.filter(move |home| removed_at(home).is_some_and(|at| at + HOME_KEPT_S < now_s()))
     }
 
+    pub(in crate::upstream) fn remove_outdated_homes(&self) {
+        self.outdated_homes().map(Temporary).for_each(drop);
+    }
+
     /// Moves the home folder that all callers share to `.removed/NAME.TIME`, and its layer to `.removed/NAME.layer.TIME`, unless they
     /// are empty. Those of personal accounts go.
     fn keep_home(&self, server: &ServerName) -> io::Result<()> {
@@ -117,7 +121,7 @@ impl ServerFiles {
     /// Removes the files under the name of an unregistered server, unless they belong to a renamed or restorable one.
     pub(in crate::upstream) fn remove(&self, server: &ServerName) {
         let folder = self.of(server);
-        self.outdated_homes().map(Temporary).for_each(drop);
+        self.remove_outdated_homes();
         if folder.exists()
             && !self.servers.keeps_folder(server.as_str())
             && let Err(error) = self

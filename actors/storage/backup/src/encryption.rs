@@ -1,0 +1,286 @@
+//! A backup with a passphrase is encrypted as a whole, in the [age](https://age-encryption.org/v1) format.
+//!
+//! ```text
+//! "TROUPE" | 3 u16 | JSON | "\n"     the label, one line: the origin and the counts of the backup
+//! an age file                        the backup, as `file` describes it
+//! SHA-256 of everything before       shows damage without the passphrase
+//! ```
+//! So `tail -n +2 FILE | head -c -32 | age --decrypt` gives a backup that is not encrypted.
+
+use std::fs::File;
+use std::io::{self, BufRead, BufReader, Read, Seek, SeekFrom, Take, Write};
+use std::iter;
+use std::ops::Range;
+use std::os::unix::fs::FileExt;
+
+use age::stream::StreamReader;
+use age::{DecryptError, Decryptor, Encryptor, scrypt};
+use secrecy::SecretString;
+use sha2::{Digest, Sha256};
+use troupe_cluster::log::ImageError;
+use troupe_secrets::vault::BackupKey;
+
+use crate::error::BackupError;
+use crate::file::Header;
+
+/// Begins like an image of format 3, so that earlier releases ask for an upgrade.
+const MAGIC: &[u8; 8] = b"TROUPE\x03\x00";
+const CHECKSUM_BYTES: usize = 32;
+/// Limit of the label, and of age's header.
+const HEADER_BYTES_MAX: u64 = 1024;
+/// The cost of scrypt, as a power of two: 128 MiB and a good part of a second.
+const WORK_FACTOR: u8 = 17;
+/// The highest cost that a file may ask for: 256 MiB.
+const WORK_FACTOR_MAX: u8 = 18;
+
+/// The bytes of a backup. Those of an encrypted one are decrypted while they are read, in memory only.
+pub enum Opened {
+    Clear(File),
+    Encrypted(Box<StreamReader<Take<File>>>),
+}
+
+impl Read for Opened {
+    fn read(&mut self, bytes: &mut [u8]) -> io::Result<usize> {
+        match self {
+            Self::Clear(file) => file.read(bytes),
+            Self::Encrypted(stream) => stream.read(bytes),
+        }
+    }
+}
+
+impl Seek for Opened {
+    fn seek(&mut self, place: SeekFrom) -> io::Result<u64> {
+        match self {
+            Self::Clear(file) => file.seek(place),
+            Self::Encrypted(stream) => stream.seek(place),
+        }
+    }
+}
+
+/// Passes bytes on, and computes their checksum.
+struct Summed<W> {
+    out: W,
+    digest: Sha256,
+}
+
+impl<W> Summed<W> {
+    fn new(out: W) -> Self {
+        let digest = Sha256::new();
+        Self { out, digest }
+    }
+}
+
+impl<W: Write> Write for Summed<W> {
+    fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
+        self.out.write_all(bytes)?;
+        self.digest.update(bytes);
+        Ok(bytes.len())
+    }
+
+    fn flush(&mut self) -> io::Result<()> {
+        self.out.flush()
+    }
+}
+
+/// Encrypts what `write` writes. Blocks.
+pub(super) fn encrypt(
+    out: impl Write,
+    header: &Header,
+    passphrase: SecretString,
+    write: impl FnOnce(&mut dyn Write) -> Result<(), BackupError>,
+) -> Result<(), BackupError> {
+    let mut recipient = scrypt::Recipient::new(passphrase);
+    recipient.set_work_factor(WORK_FACTOR);
+    let recipients = iter::once(&recipient as &dyn age::Recipient);
+    let encryptor = Encryptor::with_recipients(recipients).map_err(io::Error::other)?;
+    let mut summed = Summed::new(out);
+    summed.write_all(MAGIC)?;
+    let mut label = header.clone();
+    label.vault_key = None;
+    serde_json::to_writer(&mut summed, &label).map_err(io::Error::from)?;
+    summed.write_all(b"\n")?;
+    let mut encrypted = encryptor.wrap_output(summed)?;
+    write(&mut encrypted)?;
+    let Summed { mut out, digest } = encrypted.finish()?;
+    out.write_all(&digest.finalize())?;
+    Ok(out.flush()?)
+}
+
+/// Whether the file begins like an encrypted backup.
+pub fn is_encrypted(file: &File) -> bool {
+    let mut magic = [0; MAGIC.len()];
+    file.read_exact_at(&mut magic, 0).is_ok() && magic == *MAGIC
+}
+
+/// Checks an encrypted backup for damage, without its passphrase, and returns its label. Blocks.
+///
+/// # Errors
+/// When the file is damaged or incomplete.
+pub fn check_encrypted(file: &File) -> Result<Header, BackupError> {
+    Ok(checked(file)?.0)
+}
+
+/// The label and the place of the age file, if the checksum is right.
+fn checked(mut file: &File) -> Result<(Header, Range<u64>), BackupError> {
+    let end = file.metadata()?.len().saturating_sub(CHECKSUM_BYTES as u64);
+    let mut summed = Summed::new(io::sink());
+    file.rewind()?;
+    io::copy(&mut file.take(end), &mut summed)?;
+    let found: [u8; CHECKSUM_BYTES] = summed.digest.finalize().into();
+    let mut written = [0; CHECKSUM_BYTES];
+    if end > 0 {
+        file.read_exact(&mut written)?;
+    }
+    if written != found {
+        return Err(ImageError::Damaged("it is incomplete, or the checksum is wrong").into());
+    }
+    file.rewind()?;
+    let mut line = Vec::new();
+    BufReader::new(file.take(end.min(HEADER_BYTES_MAX))).read_until(b'\n', &mut line)?;
+    let json = line.strip_prefix(MAGIC).ok_or(ImageError::NoImage)?;
+    let label = serde_json::from_slice(json).map_err(|_| ImageError::Damaged("the label is invalid"))?;
+    Ok((label, line.len() as u64..end))
+}
+
+/// Opens a backup of any format. An encrypted one needs its passphrase among the keys. Blocks.
+///
+/// # Errors
+/// When an encrypted backup is damaged, or else when no key is its passphrase.
+pub fn open(mut file: File, keys: &[BackupKey]) -> Result<Opened, BackupError> {
+    if !is_encrypted(&file) {
+        return Ok(Opened::Clear(file));
+    }
+    let (_, place) = checked(&file)?;
+    // age reads a header of any length.
+    file.seek(SeekFrom::Start(place.start))?;
+    Decryptor::new((&file).take(HEADER_BYTES_MAX)).map_err(refused)?;
+    for key in keys {
+        let BackupKey::Passphrase(passphrase) = key else {
+            continue;
+        };
+        let mut identity = scrypt::Identity::new(passphrase.clone());
+        identity.set_max_work_factor(WORK_FACTOR_MAX);
+        file.seek(SeekFrom::Start(place.start))?;
+        let decryptor = Decryptor::new(file.try_clone()?.take(place.end - place.start)).map_err(refused)?;
+        match decryptor.decrypt(iter::once(&identity as &dyn age::Identity)) {
+            Ok(decrypted) => return Ok(Opened::Encrypted(Box::new(decrypted))),
+            Err(DecryptError::DecryptionFailed) => {}
+            Err(error) => return Err(refused(error)),
+        }
+    }
+    Err(BackupError::PassphraseNeeded)
+}
+
+fn refused(error: DecryptError) -> BackupError {
+    let error = match error {
+        DecryptError::Io(error) => ImageError::Io(error),
+        DecryptError::ExcessiveWork { .. } => ImageError::Damaged("the work factor exceeds the limit"),
+        _ => ImageError::Damaged("the header of the encryption is invalid"),
+    };
+    error.into()
+}
+
+#[cfg(test)]
+mod tests {
+    #![allow(clippy::unwrap_used)]
+    use super::*;
+
+    const PASSPHRASE: &str = "correct horse battery";
+
+    fn encrypted(content: &[u8]) -> Vec<u8> {
+        let header = serde_json::json!({
+            "position": 1, "epoch": 1, "node": "01MADG78C3YPZ3VSZTJT5X2YSA", "authority": "a",
+            "made_at": "2026-01-01T00:00:00Z", "version": "0.4.0",
+        });
+        let header: Header = serde_json::from_value(header).unwrap();
+        let mut bytes = Vec::new();
+        encrypt(&mut bytes, &header, PASSPHRASE.into(), |out| {
+            Ok(out.write_all(content)?)
+        })
+        .unwrap();
+        bytes
+    }
+
+    fn file_of(bytes: &[u8]) -> File {
+        let mut file = tempfile::tempfile().unwrap();
+        file.write_all(bytes).unwrap();
+        file
+    }
+
+    fn opened(bytes: &[u8], passphrases: &[&str]) -> Result<Opened, BackupError> {
+        let keys = passphrases
+            .iter()
+            .map(|text| BackupKey::Passphrase((*text).into()));
+        open(file_of(bytes), &keys.collect::<Vec<_>>())
+    }
+
+    fn with_new_checksum(mut bytes: Vec<u8>) -> Vec<u8> {
+        bytes.truncate(bytes.len() - CHECKSUM_BYTES);
+        let checksum = Sha256::digest(&bytes);
+        bytes.extend_from_slice(&checksum);
+        bytes
+    }
+
+    #[test]
+    fn only_the_passphrase_opens_a_backup_which_can_then_be_read_repeatedly() {
+        let content = b"anchor".repeat(30_000);
+        let bytes = encrypted(&content);
+        assert!(!bytes.windows(6).any(|part| part == b"anchor"));
+        assert_eq!(check_encrypted(&file_of(&bytes)).unwrap().origin.version, "0.4.0");
+        assert!(matches!(opened(&bytes, &[]), Err(BackupError::PassphraseNeeded)));
+        assert!(matches!(
+            opened(&bytes, &["wrong"]),
+            Err(BackupError::PassphraseNeeded)
+        ));
+        let mut backup = opened(&bytes, &["wrong", PASSPHRASE]).unwrap();
+        for _ in 0..3 {
+            let mut read = Vec::new();
+            backup.rewind().unwrap();
+            backup.read_to_end(&mut read).unwrap();
+            assert!(read == content);
+        }
+    }
+
+    #[test]
+    fn the_part_between_the_first_line_and_the_checksum_is_an_age_file() {
+        let bytes = encrypted(b"anchor");
+        let start = bytes.iter().position(|byte| *byte == b'\n').unwrap() + 1;
+        let mut identity = scrypt::Identity::new(PASSPHRASE.into());
+        identity.set_max_work_factor(WORK_FACTOR);
+        assert_eq!(
+            age::decrypt(&identity, &bytes[start..bytes.len() - 32]).unwrap(),
+            b"anchor"
+        );
+    }
+
+    #[test]
+    fn damage_at_any_place_shows_without_the_passphrase() {
+        let bytes = encrypted(b"anchor");
+        let is_invalid = |bytes: &[u8]| {
+            let examined = opened(bytes, &[]).and_then(|mut backup| crate::examine(&mut backup));
+            matches!(examined, Err(BackupError::Invalid(_)))
+        };
+        for place in 0..bytes.len() {
+            let mut changed = bytes.clone();
+            changed[place] ^= 1;
+            assert!(is_invalid(&changed), "changed at {place}");
+            assert!(is_invalid(&bytes[..place]), "cut at {place}");
+        }
+        assert!(is_invalid(&[bytes.as_slice(), b"\n".as_slice()].concat()));
+    }
+
+    #[test]
+    fn a_right_checksum_excuses_neither_changed_content_nor_a_large_work_factor() {
+        let bytes = encrypted(b"anchor");
+        let mut changed = bytes.clone();
+        changed[bytes.len() - CHECKSUM_BYTES - 1] ^= 1;
+        let mut backup = opened(&with_new_checksum(changed), &[PASSPHRASE]).unwrap();
+        assert!(backup.read_to_end(&mut Vec::new()).is_err());
+
+        let mut costly = bytes;
+        let factor = costly.windows(4).position(|part| part == b" 17\n").unwrap();
+        costly[factor + 1] = b'4';
+        let error = opened(&with_new_checksum(costly), &[PASSPHRASE]).err().unwrap();
+        assert!(error.to_string().contains("work factor"), "{error}");
+    }
+}

@@ -1,0 +1,169 @@
+//! The leader asks one node after another to compact.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use bytes::Bytes;
+use futures::future::{BoxFuture, join_all};
+use serde::{Deserialize, Serialize};
+use tokio::sync::Mutex;
+use troupe_cluster::dispatcher::{decode, encode};
+use troupe_cluster::{EntityContext, ObserveTopic, ServiceError};
+use troupe_protocol::cluster::NodeCompaction;
+use troupe_protocol::error::Code;
+use troupe_protocol::id::NodeId;
+use troupe_runtime::Deadline;
+
+use crate::work::{Compactor, now};
+
+/// Nodes of release 0.3 refuse it.
+const TOPIC: ObserveTopic = ObserveTopic::new("compaction");
+const TURN_WITHIN: Duration = Duration::from_hours(1);
+const ROUND_WITHIN: Duration = Duration::from_hours(12);
+
+/// The answer has the nodes that have compacted.
+#[derive(Debug, Clone, Copy, Serialize, Deserialize)]
+enum Question {
+    /// To the leader: all nodes compact now.
+    CompactAll,
+    Sweep,
+    Compact,
+    CompactIfDue,
+}
+
+type Answer = Result<Vec<NodeCompaction>, ServiceError>;
+
+pub fn serve(compactor: &Arc<Compactor>) {
+    let weak = Arc::downgrade(compactor);
+    let answer =
+        move |question: Bytes, _: EntityContext| -> BoxFuture<'static, Result<Bytes, ServiceError>> {
+            let compactor = weak.upgrade();
+            Box::pin(async move {
+                let compactor = compactor.ok_or_else(ServiceError::stopping)?;
+                let question: Question = decode(&question)?;
+                encode(&answer_here(&compactor, question).await?)
+            })
+        };
+    compactor.cluster.observe(TOPIC, Arc::new(answer));
+}
+
+async fn answer_here(compactor: &Arc<Compactor>, question: Question) -> Answer {
+    let is_due = compactor.schedule.lock().is_due(now());
+    match question {
+        Question::CompactAll => run_alone(&compactor.round, compact_all(Arc::clone(compactor))).await,
+        Question::Sweep => {
+            compactor.catch_up().await?;
+            compactor.sweep().await?;
+            Ok(Vec::new())
+        }
+        Question::CompactIfDue if !is_due => Ok(Vec::new()),
+        Question::Compact | Question::CompactIfDue => {
+            let compacted = run_alone(&compactor.turn, Arc::clone(compactor).compact()).await?;
+            Ok(vec![compacted])
+        }
+    }
+}
+
+/// Does the work under the lock, and to its end: a client or a proxy may stop waiting long before.
+async fn run_alone<T: Send + 'static>(
+    lock: &Arc<Mutex<()>>,
+    work: impl Future<Output = Result<T, ServiceError>> + Send + 'static,
+) -> Result<T, ServiceError> {
+    let held = Arc::clone(lock).lock_owned().await;
+    #[expect(
+        clippy::disallowed_methods,
+        reason = "it outlives the request; the lock that it holds keeps it the only one"
+    )]
+    let task = tokio::spawn(async move {
+        let _held = held;
+        work.await
+    });
+    task.await.map_err(|_| ServiceError::stopping())?
+}
+
+pub async fn ask_leader(compactor: &Compactor) -> Answer {
+    compactor.catch_up().await?;
+    let leader = compactor.log.status().leader;
+    let leader =
+        leader.ok_or_else(|| ServiceError::new(Code::NoQuorum, "the cluster has no leader; retry later"))?;
+    ask(compactor, leader, Question::CompactAll, ROUND_WITHIN).await
+}
+
+/// Never returns.
+pub async fn give_turns(compactor: Arc<Compactor>) {
+    let look_every = compactor.schedule.lock().look_every();
+    loop {
+        tokio::time::sleep(look_every).await;
+        let _round = compactor.round.lock().await;
+        let membership = compactor.cluster.membership();
+        for &node in membership.members.keys() {
+            // Each node warns of its own failure.
+            if compactor.cluster.leads()
+                && let Err(error) = ask(&compactor, node, Question::CompactIfDue, TURN_WITHIN).await
+            {
+                tracing::debug!(%node, %error, "a node has not taken its turn to compact");
+            }
+        }
+    }
+}
+
+async fn compact_all(compactor: Arc<Compactor>) -> Answer {
+    let membership = compactor.cluster.membership();
+    // One node deletes expired records for all, so it must do so before any compacts. A failure shows again in the node's turn.
+    let mut sweeps = Vec::new();
+    for &node in membership.members.keys() {
+        sweeps.push(ask(&compactor, node, Question::Sweep, TURN_WITHIN));
+    }
+    join_all(sweeps).await;
+    let (mut compacted, mut failures, mut code) = (Vec::new(), Vec::new(), None);
+    for member in membership.members.values() {
+        match ask(&compactor, member.id, Question::Compact, TURN_WITHIN).await {
+            Ok(answer) => compacted.extend(answer),
+            Err(error) => {
+                failures.push(format!("node {} has not compacted ({error})", member.name));
+                code = code.or(Some(error.code));
+            }
+        }
+    }
+    let Some(code) = code else {
+        return Ok(compacted);
+    };
+    let others = if compacted.is_empty() {
+        ""
+    } else {
+        ". All other nodes have compacted"
+    };
+    Err(ServiceError::new(
+        code,
+        format!("{}{others}", failures.join("; ")),
+    ))
+}
+
+async fn ask(compactor: &Compactor, node: NodeId, question: Question, within: Duration) -> Answer {
+    let cluster = &compactor.cluster;
+    if !cluster.membership().is_alive(node) {
+        return Err(ServiceError::new(
+            Code::NodeUnreachable,
+            "the node is down; start it, then retry",
+        ));
+    }
+    let answer = cluster
+        .ask_node(node, TOPIC, &question, Deadline::within(within))
+        .await;
+    answer.map_err(|error| ServiceError::new(error.code(), cluster.describe(&error)))
+}
+
+#[cfg(test)]
+mod tests {
+    use troupe_cluster::pinned::Pinned;
+
+    use super::*;
+
+    #[test]
+    fn messages_keep_their_structure() {
+        Pinned::new("compaction")
+            .with::<Question>("question")
+            .with::<Vec<NodeCompaction>>("answer")
+            .check();
+    }
+}

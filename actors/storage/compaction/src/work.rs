@@ -1,0 +1,229 @@
+//! The compaction of this node.
+
+use std::collections::BTreeSet;
+use std::path::PathBuf;
+use std::sync::Arc;
+use std::time::Duration;
+
+use parking_lot::Mutex;
+use troupe_assistant::conversation::{ConversationsHandle, record::ConversationKind};
+use troupe_assistant::documents::DocumentsHandle;
+use troupe_cluster::{ClusterHandle, ServiceError, log::LogHandle};
+use troupe_monitoring::history::HistoryHandle;
+use troupe_placement::PlacementHandle;
+use troupe_policy::{call_records::CallRecordsHandle, erasure, kept::KeptHandle};
+use troupe_protocol::cluster::NodeCompaction;
+use troupe_protocol::error::{Code, Coded};
+use troupe_protocol::time::Timestamp;
+use troupe_runtime::Deadline;
+use troupe_store::{Store, StoreError, files};
+
+use crate::state::Schedule;
+
+/// The file with [`Schedule::compacted_at`].
+const FILE: &str = "compacted";
+const CAUGHT_UP_WITHIN: Duration = Duration::from_secs(60);
+/// Longer than the sweeps spare a new file, whose record may be on its way.
+const SWEPT_WITHIN: Duration = Duration::from_secs(180);
+const SWEPT_LOOK_EVERY: Duration = Duration::from_millis(500);
+const LOG_WITHIN: Duration = Duration::from_secs(20 * 60);
+
+/// The owners of everything in a data folder that can hold deleted data.
+pub struct CompactionParts {
+    pub store: Store,
+    pub cluster: ClusterHandle,
+    pub log: LogHandle,
+    pub conversations: ConversationsHandle,
+    pub documents: DocumentsHandle,
+    pub kept: KeptHandle,
+    pub call_records: Option<CallRecordsHandle>,
+    pub history: HistoryHandle,
+    pub placement: PlacementHandle,
+    /// The time within which deleted data leaves the disk.
+    pub erase_within: Duration,
+}
+
+pub struct Compactor {
+    parts: CompactionParts,
+    pub schedule: Mutex<Schedule>,
+    /// Held while this node gives turns.
+    pub round: Arc<tokio::sync::Mutex<()>>,
+    /// Held while this node compacts.
+    pub turn: Arc<tokio::sync::Mutex<()>>,
+}
+
+impl std::ops::Deref for Compactor {
+    type Target = CompactionParts;
+
+    fn deref(&self) -> &CompactionParts {
+        &self.parts
+    }
+}
+
+impl Compactor {
+    pub fn new(parts: CompactionParts) -> Self {
+        // After an unreadable time, the node is due at once.
+        let compacted_at = read_time(&parts.store).unwrap_or_default();
+        Self {
+            schedule: Mutex::new(Schedule::new(parts.erase_within, compacted_at, now())),
+            parts,
+            round: Arc::default(),
+            turn: Arc::default(),
+        }
+    }
+
+    /// Waits until this node knows of all deletions so far.
+    pub async fn catch_up(&self) -> Result<(), ServiceError> {
+        let caught_up = self.log.linearize(Deadline::within(CAUGHT_UP_WITHIN)).await;
+        caught_up.map(drop).map_err(failed)
+    }
+
+    /// The caller holds [`turn`](Self::turn).
+    pub async fn compact(self: Arc<Self>) -> Result<NodeCompaction, ServiceError> {
+        let began_at = now();
+        // A node that is still behind stays due, without a pause.
+        self.catch_up().await?;
+        let done = self.erase(began_at).await;
+        let mut schedule = self.schedule.lock();
+        match &done {
+            Ok(done) => {
+                tracing::info!(
+                    bytes_before = done.bytes_before,
+                    bytes_after = done.bytes_after,
+                    "compacted the data folder"
+                );
+                (schedule.compacted_at, schedule.failure) = (began_at, None);
+            }
+            Err(error) => {
+                tracing::warn!(%error, "cannot compact the data folder");
+                schedule.failure = Some((now(), error.to_string()));
+            }
+        }
+        done
+    }
+
+    async fn erase(self: &Arc<Self>, began_at: Timestamp) -> Result<NodeCompaction, ServiceError> {
+        // One file that stays is no reason to keep all other deleted data.
+        let swept = self.sweep().await;
+        let removed = self.await_unneeded_files().await;
+        let unstaged = self.store.remove_abandoned_pieces().await.map_err(failed);
+        let vacuumed = self.history.vacuum().await.map_err(failed);
+        // The log first, because its entries are in the database.
+        self.check_space().await?;
+        self.log
+            .compact(Deadline::within(LOG_WITHIN))
+            .await
+            .map_err(failed)?;
+        let compacted = self.store.compact().await.map_err(failed)?;
+        swept.and(removed).and(unstaged).and(vacuumed)?;
+        let store = self.store.clone();
+        in_background(move || write_time(&store, began_at)).await?;
+        Ok(NodeCompaction {
+            node_name: self.cluster.name_of(self.cluster.node_id()),
+            bytes_before: compacted.bytes_before,
+            bytes_after: compacted.bytes_after,
+            write_pause_ms: compacted.write_pause.as_millis() as u64,
+        })
+    }
+
+    /// Runs the sweeps that otherwise wait for their timers.
+    pub async fn sweep(&self) -> Result<(), ServiceError> {
+        let erased = self.await_erasures().await;
+        let deadline = Deadline::within(SWEPT_WITHIN);
+        for kind in ConversationKind::ALL {
+            while self.conversations.sweep(kind, now()).await && !deadline.is_over() {}
+        }
+        self.documents.remove_expired(now()).await;
+        self.kept.sweep().await.map_err(failed)?;
+        if let Some(records) = &self.call_records {
+            records.sweep().await.map_err(failed)?;
+        }
+        self.placement.sweep().await.map_err(failed).and(erased)
+    }
+
+    /// Each node erases a user's local data by itself.
+    async fn await_erasures(&self) -> Result<(), ServiceError> {
+        let deadline = Deadline::within(SWEPT_WITHIN);
+        while erasure::waits_for(&self.store, self.cluster.node_id()).map_err(failed)? {
+            if deadline.is_over() {
+                let detail = "the erasure of a user is not finished; see `troupe log`".to_owned();
+                return Err(ServiceError::new(Code::StoreUnavailable, detail));
+            }
+            tokio::time::sleep(SWEPT_LOOK_EVERY).await;
+        }
+        Ok(())
+    }
+
+    /// Only their owners can remove these files safely, and do so as soon as they may.
+    async fn await_unneeded_files(self: &Arc<Self>) -> Result<(), ServiceError> {
+        let deadline = Deadline::within(SWEPT_WITHIN);
+        let mut awaited = self.unneeded_files().await?;
+        while let Some(file) = awaited.first() {
+            if deadline.is_over() {
+                let detail = format!(
+                    "the unneeded file {} was not removed; see `troupe log`",
+                    file.display()
+                );
+                return Err(ServiceError::new(Code::StoreUnavailable, detail));
+            }
+            tokio::time::sleep(SWEPT_LOOK_EVERY).await;
+            let unneeded = self.unneeded_files().await?;
+            awaited.retain(|file| unneeded.contains(file));
+        }
+        Ok(())
+    }
+
+    async fn unneeded_files(self: &Arc<Self>) -> Result<BTreeSet<PathBuf>, ServiceError> {
+        let compactor = Arc::clone(self);
+        in_background(move || {
+            let mut unneeded = BTreeSet::from_iter(compactor.placement.outdated_copies());
+            for id in compactor.documents.unneeded_files()? {
+                unneeded.insert(compactor.store.blobs().path(&id));
+            }
+            Ok(unneeded)
+        })
+        .await
+    }
+
+    /// A snapshot that fills the disk would stop the log. The same space again is for the new database.
+    async fn check_space(&self) -> Result<(), ServiceError> {
+        let needed_bytes = 2 * self.log.state_bytes().await.map_err(failed)?;
+        let disk = rustix::fs::statvfs(self.store.folder());
+        if disk.is_ok_and(|disk| disk.f_bavail.saturating_mul(disk.f_frsize) < needed_bytes) {
+            let detail = format!(
+                "the disk of the data folder needs {} MB of free space",
+                needed_bytes.div_ceil(1_000_000)
+            );
+            return Err(ServiceError::new(Code::StoreUnavailable, detail));
+        }
+        Ok(())
+    }
+}
+
+pub fn now() -> Timestamp {
+    jiff::Timestamp::now().into()
+}
+
+/// The time of a folder that was never compacted begins now.
+fn read_time(store: &Store) -> Option<Timestamp> {
+    if let Some(text) = files::read_private(&store.folder().join(FILE)).ok()? {
+        return text.trim().parse().ok();
+    }
+    let _ = write_time(store, now()); // the next start or compaction writes it
+    Some(now())
+}
+
+fn write_time(store: &Store, time: Timestamp) -> Result<(), StoreError> {
+    files::write_private(&store.folder().join(FILE), time.to_string().as_bytes())
+}
+
+fn failed(error: impl Coded) -> ServiceError {
+    ServiceError::from(&error)
+}
+
+async fn in_background<T: Send + 'static>(
+    work: impl FnOnce() -> Result<T, StoreError> + Send + 'static,
+) -> Result<T, ServiceError> {
+    let done = tokio::task::spawn_blocking(work).await;
+    done.map_err(|_| ServiceError::stopping())?.map_err(failed)
+}

@@ -1,0 +1,129 @@
+//! Which user an administrator means, and what belongs to that user. A removed user is known from what the removal has set
+//! aside, or from the audit log.
+
+use std::collections::{BTreeSet, HashSet};
+
+use troupe_edge::{ApiError, ApiResult};
+use troupe_policy::erasure::{self, Erasure, Sighting};
+use troupe_protocol::access::{User, UserId};
+use troupe_protocol::error::Code;
+use troupe_protocol::time::Timestamp;
+
+use crate::state::ApiState;
+
+/// The erasure for a name or ID, and the user if it still exists.
+pub(super) async fn find(state: &ApiState, given: &str) -> ApiResult<(Erasure, Option<User>)> {
+    let mut past = state.audit_log.past_users().await?;
+    let present = state.access.users();
+    let mut known = present.clone();
+    let set_aside = state.registry.set_aside().all()?;
+    known.extend(set_aside.into_iter().filter_map(|summary| summary.user));
+    let created: HashSet<UserId> = past.created.iter().copied().collect();
+    for user in &known {
+        if !created.contains(&user.id) {
+            past.sightings
+                .push(sighting(user.created_at, user.id, &user.name));
+        }
+        if present.iter().all(|other| other.id != user.id) {
+            past.linked
+                .extend(user.linked().into_iter().map(|linked| (user.id, linked)));
+        }
+    }
+    let mut unfinished = Vec::new();
+    for record in erasure::open_trees(&state.store).scan_prefix("") {
+        let (_, erasure) = record?;
+        for held in &erasure.names {
+            past.sightings
+                .push(sighting(held.since, erasure.user, &held.name));
+        }
+        past.linked
+            .extend(erasure.linked.iter().map(|linked| (erasure.user, *linked)));
+        unfinished.push(erasure);
+    }
+    past.sightings.sort();
+
+    let id = choose(given, &present, &past.sightings, &past.linked)?;
+    let user = present.iter().find(|user| user.id == id).cloned();
+    let mut erasure = Erasure::of(id);
+    if let Some(user) = &user {
+        erasure.linked.extend(user.linked());
+        let keys = state.access.list().into_iter();
+        let own = keys.filter(|key| key.user.as_ref() == Some(&user.name));
+        erasure.keys.extend(own.map(|key| key.id));
+    } else {
+        for (_, linked) in past.linked.iter().filter(|(owner, _)| *owner == id) {
+            erasure.linked.insert(*linked);
+        }
+        // Such an account has signed in again, and is another user now.
+        erasure.linked.retain(|linked| !is_in_use(&present, *linked));
+        for earlier in unfinished.iter().filter(|earlier| earlier.user == id) {
+            erasure.keys.extend(&earlier.keys);
+        }
+    }
+    for (owner, key) in past.keys {
+        if erasure.covers(owner) {
+            erasure.keys.insert(key);
+        }
+    }
+    past.sightings.retain(|seen| seen.name != erasure.pseudonym());
+    erasure.learn_names(&past.sightings);
+    Ok((erasure, user))
+}
+
+fn sighting(at: Timestamp, user: UserId, name: &str) -> Sighting {
+    let name = name.to_owned();
+    Sighting { at, user, name }
+}
+
+fn is_in_use(present: &[User], id: UserId) -> bool {
+    present
+        .iter()
+        .any(|user| user.id == id || user.linked().contains(&id))
+}
+
+/// Refuses a name that several users have had: the wrong choice cannot be undone.
+fn choose(
+    given: &str,
+    present: &[User],
+    sightings: &[Sighting],
+    linked: &[(UserId, UserId)],
+) -> ApiResult<UserId> {
+    let given_id = given.parse::<UserId>().ok();
+    let mut found = BTreeSet::new();
+    for user in present {
+        if user.name == given || Some(user.id) == given_id {
+            found.insert(user.id);
+        }
+    }
+    for seen in sightings {
+        let is_linked = || linked.iter().any(|(_, linked)| *linked == seen.user);
+        let is_meant = Some(seen.user) == given_id || (seen.name == given && !is_linked());
+        if is_meant && !is_in_use(present, seen.user) {
+            found.insert(seen.user);
+        }
+    }
+    let mut described = Vec::new();
+    for id in &found {
+        let last = sightings.iter().rfind(|seen| seen.user == *id);
+        described.push(match last.filter(|_| !is_in_use(present, *id)) {
+            Some(last) => format!("{id} (removed; last named on {})", last.at),
+            None => format!("{id} (the present user)"),
+        });
+    }
+    match found.first() {
+        Some(id) if found.len() == 1 => Ok(*id),
+        Some(_) => Err(ApiError::new(
+            Code::InvalidField,
+            format!(
+                "several users have had the name `{given}`; give one of their IDs: {}",
+                described.join(", ")
+            ),
+        )),
+        None => Err(ApiError::new(
+            Code::UserNotFound,
+            format!(
+                "no user has the name or ID `{given}`, and the audit log has no such removed user; a finished erasure leaves no name"
+            ),
+        )),
+    }
+}
