@@ -165,7 +165,6 @@ test("a downloaded backup undoes the change of a server's title", async () => {
   await visit(page, "/console/nodes");
   await press(page, "Restore a backup");
   await dialog.getByLabel("Backup file").setInputFiles(await backup.path());
-  await dialog.getByLabel("Passphrase").fill("Grüße aus Köln???>>>");
   await dialog.getByLabel("to confirm").fill("replace-everything");
   await press(dialog, "Restore");
   await page.getByText(/^The backup of .* is restored/).waitFor();

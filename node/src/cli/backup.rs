@@ -59,11 +59,11 @@ pub struct RestoreArgs {
     /// documents of the cluster.
     #[arg(long)]
     replace_everything: bool,
-    /// File with the passphrase of the backup (`troupe backup --passphrase-file`). For the secrets in an unencrypted
-    /// backup from another cluster, use the passphrase of that cluster's vault (vault.passphrase_file).
+    /// File with the passphrase of the backup (`troupe backup --passphrase-file`). The passphrase of the
+    /// original cluster's vault (vault.passphrase_file) works too. A cluster needs neither for its own backups.
     #[arg(long, value_name = "FILE", conflicts_with = "key_file")]
     passphrase_file: Option<PathBuf>,
-    /// File with the key that decrypts the secrets in an unencrypted backup from another cluster, instead of a passphrase. Use
+    /// File with the key that decrypts a backup from another cluster and its secrets, instead of a passphrase. Use
     /// cluster/identity.json from the data folder of a node in the other cluster, or vault.keys after a rotation of the key.
     #[arg(long, value_name = "FILE")]
     key_file: Option<PathBuf>,
@@ -94,7 +94,7 @@ async fn back_up(client: &Client, args: BackupArgs, output: Output) -> Result<Ex
     if is_replaced {
         output.note(&format!("replaced the earlier file {}", args.file.display()));
     }
-    let encrypted = is_encrypted_file(&args.file);
+    let encrypted = File::open(&args.file).is_ok_and(|file| is_encrypted(&file));
     if key.is_some() && !encrypted {
         output.note("warning: only the secrets are encrypted, because the node runs an earlier release");
     }
@@ -146,7 +146,7 @@ fn verify(path: &Path, passphrase_file: Option<&Path>, output: Output) -> Result
         ));
     }
     let origin = &header.origin;
-    let opens_with_passphrase = encrypted || header.vault_key.is_some();
+    let opens_with_passphrase = header.vault_key.is_some();
     let answer = json!({
         "file": path,
         "made_at": origin.made_at,
@@ -166,7 +166,7 @@ fn verify(path: &Path, passphrase_file: Option<&Path>, output: Output) -> Result
     let passphrase = if !contents_checked {
         "yes; not checked: the passphrase, the contents, and deliberate changes. To check these, add --passphrase-file"
     } else if encrypted {
-        "yes; the whole backup is encrypted, and a restore needs the passphrase"
+        "yes; the whole backup is encrypted, and another cluster needs troupe restore --passphrase-file"
     } else if opens_with_passphrase {
         "yes; to restore the secrets in another cluster, use troupe restore --passphrase-file"
     } else {
@@ -219,30 +219,22 @@ pub async fn restore(client: &Client, args: RestoreArgs, output: Output) -> Resu
     let key = read_key(args.passphrase_file.as_deref(), args.key_file.as_deref())?;
     let headers = key_header(key.as_ref())?;
     let query = [("confirm", "replace-everything".to_owned())];
-    let has_passphrase = has_passphrase(&args.file);
+    let has_passphrase = header_of(&args.file).map(|header| header.vault_key.is_some());
     let restored = client
         .upload_with(&["cluster", "restore"], &query, headers, &args.file)
         .await;
-    if restored.is_err() && args.passphrase_file.is_some() && !has_passphrase {
+    if restored.is_err() && args.passphrase_file.is_some() && has_passphrase == Some(false) {
         output.note(
             "the backup was created without --passphrase-file; use --key-file, or the vault passphrase of the original cluster \
              (vault.passphrase_file)",
         );
     }
     let answer = restored?;
-    let option = key_option(has_passphrase);
+    let option = key_option(has_passphrase == Some(true));
     output.show(answer, |restored: Restored| {
         in_words(&args.file, &restored, option)
     })?;
     Ok(ExitCode::SUCCESS)
-}
-
-fn has_passphrase(backup: &Path) -> bool {
-    is_encrypted_file(backup) || header_of(backup).is_some_and(|header| header.vault_key.is_some())
-}
-
-fn is_encrypted_file(backup: &Path) -> bool {
-    File::open(backup).is_ok_and(|file| is_encrypted(&file))
 }
 
 fn header_of(backup: &Path) -> Option<Header> {

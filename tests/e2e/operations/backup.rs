@@ -208,7 +208,7 @@ async fn a_document_without_its_file_fails_with_a_reason() {
         "{failed:#}"
     );
     // In its own cluster, the file is still there.
-    old.cli(&arguments).await.ok();
+    old.cli(&["restore", backup, "--replace-everything"]).await.ok();
     wait_document(&old.api, &document, "ready").await;
 }
 
@@ -290,6 +290,17 @@ async fn a_backup_with_a_passphrase_shows_nothing_and_restores_into_another_clus
         .await
         .failed();
     assert!(said.contains("missing or wrong"), "{said}");
+    let identity = old.data().join("cluster").join("identity.json");
+    let with_key = [
+        "restore",
+        backup,
+        "--replace-everything",
+        "--key-file",
+        utf8(&identity),
+        "--json",
+    ];
+    let restored = new.cli(&with_key).await.json();
+    assert_eq!(restored["with_secrets"], true, "{restored:#}");
     let said = new.cli(&restore(backup, right)).await.ok();
     assert!(!said.contains("troupe secret set"), "{said}");
     let api = new.api.with_key(Some(&old.key));
@@ -301,7 +312,7 @@ async fn a_backup_with_a_passphrase_shows_nothing_and_restores_into_another_clus
 }
 
 #[tokio::test]
-async fn a_node_encrypts_its_scheduled_backups_and_restores_them_with_its_own_passphrase() {
+async fn a_node_encrypts_its_scheduled_backups_and_restores_them_without_a_passphrase() {
     let folder = tempfile::tempdir().expect("a temporary folder");
     let passphrase = folder.path().join("passphrase");
     private_file(&passphrase, "correct horse battery");

@@ -170,6 +170,7 @@ async fn backups_from_before_and_after_a_rotation_restore_and_do_not_undo_it() {
     ];
     for restore in [
         &restore_after[..],
+        &["restore", after, "--replace-everything"][..],
         &["restore", before, "--replace-everything"][..],
     ] {
         set(&node, "old", "changed").await;
@@ -181,6 +182,7 @@ async fn backups_from_before_and_after_a_rotation_restore_and_do_not_undo_it() {
 
     let other = Node::start().await;
     let identity = node.data().join("cluster").join("identity.json");
+    let keys = node.data().join("vault.keys");
     let restore_again = [
         "restore",
         again,
@@ -190,6 +192,11 @@ async fn backups_from_before_and_after_a_rotation_restore_and_do_not_undo_it() {
     ];
     let refused = other.cli(&restore_again).await.failed();
     assert!(refused.contains("does not decrypt the secrets"), "{refused}");
+    let with_key = |key| ["restore", after, "--replace-everything", "--key-file", key];
+    let refused = other.cli(&with_key(utf8(&identity))).await.failed();
+    assert!(refused.contains("the backup is encrypted"), "{refused}");
     other.cli(&restore_after).await.ok();
+    assert_decrypts(&other).await;
+    other.cli(&with_key(utf8(&keys))).await.ok();
     assert_decrypts(&other).await;
 }

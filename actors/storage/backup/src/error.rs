@@ -45,13 +45,13 @@ pub enum BackupError {
          of an old node"
     )]
     KeyWrong,
-    /// The backup is encrypted, and no key is its passphrase.
+    /// The backup is encrypted, and no key opens it.
     #[error(
-        "the backup is encrypted, and the passphrase is missing or wrong. Use the passphrase with which the \
-         backup was created (--passphrase-file). Its own cluster needs the passphrase too, and --key-file \
-         cannot replace it"
+        "the backup is encrypted, and the passphrase or key is missing or wrong. Use the passphrase of the backup \
+         (--passphrase-file). To restore, you can also use cluster/identity.json of an old node, or its vault.keys \
+         after a rotation of the key (--key-file)"
     )]
-    PassphraseNeeded,
+    KeyNeeded,
     /// The file cannot be read or written.
     #[error("access to the backup file failed ({0})")]
     Io(#[from] io::Error),
@@ -104,7 +104,7 @@ impl Coded for BackupError {
     fn code(&self) -> Code {
         match self {
             Self::Invalid(_) | Self::TooNew { .. } | Self::NodesTooOld { .. } => Code::BackupInvalid,
-            Self::KeyWrong | Self::PassphraseNeeded => Code::InvalidField,
+            Self::KeyWrong | Self::KeyNeeded => Code::InvalidField,
             Self::Io(_) => Code::StoreUnavailable,
             Self::Internal | Self::Cancelled => Code::Internal,
             Self::Ask(error) => error.code(),

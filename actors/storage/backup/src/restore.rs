@@ -106,7 +106,9 @@ impl Backups {
         let deadline = Deadline::within(request.within);
         let (store, file) = (self.store.clone(), request.backup);
         let is_given = request.given_key.is_some();
-        let keys: Vec<BackupKey> = request.given_key.into_iter().chain(request.own_keys).collect();
+        let mut keys = Vec::from_iter(request.given_key);
+        keys.push(self.vault.backup_key()?);
+        keys.extend(request.own_keys);
         let examined = in_background(move || {
             let mut backup = open(file, &keys)?;
             let examined = examine_with(&mut backup, |header, change| check(&store, header, change))?;

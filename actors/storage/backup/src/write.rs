@@ -10,6 +10,7 @@ use secrecy::SecretString;
 use troupe_cluster::log::{BackupHeader, ImageReader};
 use troupe_placement::SavedHomes;
 use troupe_runtime::Deadline;
+use troupe_secrets::vault::backup::BackupEncryption;
 use troupe_store::replicated::records_of_chunk;
 use troupe_store::{BlobId, files};
 
@@ -39,7 +40,7 @@ pub struct PreparedBackup {
     records: File,
     files: Vec<(BlobId, PathBuf)>,
     homes: SavedHomes,
-    passphrase: Option<SecretString>,
+    encryption: Option<BackupEncryption>,
 }
 
 impl Backups {
@@ -58,12 +59,13 @@ impl Backups {
         let now = jiff::Timestamp::now().into();
         let origin = self.log.backup(copy, self.authority.clone(), now).await?;
         let (records, mut census) = in_background(move || count(records)).await?;
-        let (vault, passphrase) = (self.vault.clone(), options.passphrase.clone());
-        let vault_key = in_background(move || {
-            let wrapped = passphrase.map(|passphrase| vault.wrap_key(&passphrase));
-            Ok(wrapped.transpose()?)
+        let (vault, passphrase) = (self.vault.clone(), options.passphrase);
+        let encryption = in_background(move || {
+            let encryption = passphrase.map(|passphrase| vault.backup_encryption(&passphrase));
+            Ok(encryption.transpose()?)
         });
-        let vault_key = vault_key.await?;
+        let encryption = encryption.await?;
+        let vault_key = encryption.as_ref().map(|encryption| encryption.wrapped.clone());
         let mut files = match options.without_documents {
             true => Vec::new(),
             false => self.files(&census).await,
@@ -78,7 +80,7 @@ impl Backups {
             header: header(origin, &census, &files, vault_key),
             records,
             files,
-            passphrase: options.passphrase,
+            encryption,
         })
     }
 
@@ -144,11 +146,11 @@ impl PreparedBackup {
     /// # Errors
     /// When it cannot be written.
     pub fn write(mut self, out: impl Write) -> Result<(), BackupError> {
-        let Some(passphrase) = self.passphrase.take() else {
+        let Some(encryption) = self.encryption.take() else {
             return self.write_parts(out);
         };
         let header = self.header.clone();
-        encrypt(out, &header, passphrase, |out| self.write_parts(out))
+        encrypt(out, header, encryption, |out| self.write_parts(out))
     }
 
     fn write_parts(mut self, out: impl Write) -> Result<(), BackupError> {

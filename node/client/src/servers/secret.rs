@@ -110,7 +110,7 @@ fn rotated_in_words(rotation: &SecretsKeyRotation) -> String {
     lines.push(
         "The cluster's certificate authority stays. Whoever has a removed node's data folder and reaches the port for nodes \
          can pose as a member and get the new key. Block that access, or create a new cluster.\n\
-         Give backups a passphrase: cluster/identity.json and the vault's passphrase do not decrypt the secrets of later backups."
+         Give backups a passphrase: cluster/identity.json and the vault's passphrase do not decrypt later backups or their secrets."
             .to_owned(),
     );
     lines.join("\n")

@@ -10,6 +10,8 @@
 //!
 //! A restore needs one of these keys ([`BackupKey`]). The secrets are then sealed again, with the key of the vault that
 //! takes them.
+//!
+//! The file of a backup with a passphrase is encrypted with the vault's current key, so the same keys open the file and its secrets.
 
 use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
@@ -39,7 +41,17 @@ pub struct WrappedKey {
     sealed: Sealed,
 }
 
-/// What decrypts the secrets of a backup. Never shown.
+/// What encrypts a backup with a passphrase. Never shown.
+pub struct BackupEncryption {
+    /// The key of the file.
+    pub file_key: SecretString,
+    /// How the cluster's keys lead to it.
+    pub vault: SealedVault,
+    /// How the passphrase leads to it.
+    pub wrapped: WrappedKey,
+}
+
+/// What decrypts a backup and its secrets. Never shown.
 pub enum BackupKey {
     /// The passphrase of the backup, or that of the old cluster's vault.
     Passphrase(SecretString),
@@ -114,9 +126,23 @@ impl BackedUp {
 }
 
 /// The vault of a backup.
+#[derive(Serialize, Deserialize)]
 pub struct SealedVault(VaultMeta);
 
 impl SealedVault {
+    /// The [key of the file](BackupEncryption::file_key), if one of these keys leads to it. Blocks.
+    ///
+    /// # Errors
+    /// When the cryptography fails.
+    pub fn file_key(
+        &self,
+        wrapped: Option<&WrappedKey>,
+        keys: &[BackupKey],
+    ) -> Result<Option<SecretString>, VaultError> {
+        let key = self.open(wrapped, keys)?.and_then(|keys| keys.current(&self.0));
+        Ok(key.map(|key| SecretString::from(key.to_text().as_str())))
+    }
+
     /// The vault's key, if one of these keys leads to it. Blocks: a passphrase takes a good part of a second.
     ///
     /// # Errors
@@ -252,19 +278,31 @@ impl VaultHandle {
         }))
     }
 
-    /// The vault's key, sealed with a passphrase. Blocks for a good part of a second.
+    /// Opens this cluster's backups, also those from before a rotation.
+    ///
+    /// # Errors
+    /// When this node lacks the current key.
+    pub fn backup_key(&self) -> Result<BackupKey, VaultError> {
+        Ok(BackupKey::Vault(Keys::clone(&self.key().current()?.keys)))
+    }
+
+    /// What encrypts a backup with this passphrase. Blocks for a good part of a second.
     ///
     /// # Errors
     /// When the passphrase is too short, or the cryptography fails.
-    pub fn wrap_key(&self, passphrase: &SecretString) -> Result<WrappedKey, VaultError> {
+    pub fn backup_encryption(&self, passphrase: &SecretString) -> Result<BackupEncryption, VaultError> {
         if passphrase.expose_secret().chars().count() < PASSPHRASE_CHARS_MIN {
             return Err(VaultError::PassphraseShort);
         }
         let derivation = Derivation::new()?;
         let key = MasterKey::derive(passphrase, &derivation)?;
-        let text = self.key().current()?.keys.to_text();
-        let sealed = cipher::seal(&key, WRAPPED_FOR_BACKUP, text.as_bytes())?;
-        Ok(WrappedKey { derivation, sealed })
+        let current = self.key().current()?;
+        let sealed = cipher::seal(&key, WRAPPED_FOR_BACKUP, current.keys.to_text().as_bytes())?;
+        Ok(BackupEncryption {
+            file_key: SecretString::from(current.key.to_text().as_str()),
+            vault: SealedVault(current.meta),
+            wrapped: WrappedKey { derivation, sealed },
+        })
     }
 }
 

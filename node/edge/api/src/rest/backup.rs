@@ -128,9 +128,9 @@ struct RestoreQuery {
 
 /// Replaces all servers, users, keys, access rules, limits, secrets, conversations and documents with those of a
 /// backup. The cluster keeps its members and their keys, the caller's key, and the user who owns that key. Troupe
-/// checks the whole backup before it writes anything. The restore continues if the client disconnects. Send the
-/// passphrase of an encrypted backup in the header `troupe-backup-key`. To restore the secrets in an unencrypted backup
-/// from another cluster, send the passphrase or key of that cluster there.
+/// checks the whole backup before it writes anything. The restore continues if the client disconnects. To decrypt
+/// another cluster's backup or its secrets, send the backup's passphrase or that cluster's key in the header
+/// `troupe-backup-key`.
 #[utoipa::path(
     post, path = "/api/v1/cluster/restore", tag = "cluster", params(RestoreQuery),
     request_body(content = Vec<u8>, content_type = "application/octet-stream"),

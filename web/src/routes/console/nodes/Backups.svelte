@@ -32,7 +32,7 @@
 
 {#snippet passphraseField()}
   <label class="label">Passphrase<input type="password" class="field mt-1" autocomplete="off" bind:value={passphrase} /></label>
-  <p class="hint">A backup with a passphrase is encrypted, and cannot be restored without it.</p>
+  <p class="hint">A passphrase encrypts the backup. You need it to restore the backup in another cluster.</p>
 {/snippet}
 
 <section class="panel" aria-label="Backups">
