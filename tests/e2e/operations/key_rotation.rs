@@ -65,6 +65,7 @@ async fn a_removed_node_decrypts_no_secret_that_is_set_after_a_rotation() {
         .cli(&["node", "remove", &Cluster::name(3), "--yes"])
         .await;
     assert!(removed.stderr.contains("troupe secret rotate-key"), "{removed:?}");
+    assert!(removed.stderr.contains("block its machine"), "{removed:?}");
     removed.ok();
     cluster.nodes[3].wait_exit(SETTLED_WITHIN).await;
     cluster.wait_voters(3).await;
@@ -80,6 +81,7 @@ async fn a_removed_node_decrypts_no_secret_that_is_set_after_a_rotation() {
         said.contains("\n  old\n") && said.contains("certificate authority stays"),
         "{said}"
     );
+    assert!(said.contains("Block that access and rotate again"), "{said}");
     node.wait_audited("action=secret.rotate_key", "secret.rotate_key")
         .await;
     let puts = node.api.get("/api/v1/audit?action=secret.put").await.ok();

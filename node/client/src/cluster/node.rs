@@ -189,7 +189,7 @@ pub async fn run(client: &Client, command: NodeCommand, output: Output) -> Resul
             })?;
             output.note(&format!(
                 "The data folder of {name} still has the key of the secrets. To protect later secrets, \
-                 run on a remaining node: troupe secret rotate-key"
+                 block its machine from the port for nodes, then run on a remaining node: troupe secret rotate-key"
             ));
             if keeps_key {
                 output.note(&format!(
