@@ -52,6 +52,8 @@ pub struct NodeCompaction {
     pub bytes_after: u64,
     /// How long writes on the node waited, in milliseconds.
     pub write_pause_ms: u64,
+    /// The deleted data that the node could not remove safely yet, and until when it remains, in words.
+    pub remaining: Vec<String>,
 }
 
 /// State of a connection to another node.

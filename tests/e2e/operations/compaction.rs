@@ -111,6 +111,19 @@ async fn nodes_erase_by_themselves_also_after_an_absence() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn the_command_warns_of_a_file_that_must_stay() {
+    let node = Node::start().await;
+    let said = node.cli(&["node", "compact"]).await.ok();
+    assert!(!said.contains("warning"), "{said}");
+    // As after a crash between the writes of a file and its record.
+    let folder = node.data().join("blobs").join("ab");
+    std::fs::create_dir_all(&folder).unwrap();
+    std::fs::write(folder.join("ab".repeat(32)), DELETED).unwrap();
+    let said = node.cli(&["node", "compact"]).await.ok();
+    assert!(said.contains("files without a record remain until 2"), "{said}");
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn a_single_node_starts_again_from_an_empty_log() {
     let mut node = Node::start().await;
     let (deleted, kept) = (chat(&node, DELETED).await, chat(&node, KEPT).await);

@@ -27,6 +27,7 @@ use troupe_protocol::id::NodeId;
 use troupe_runtime::Deadline;
 use troupe_store::{BlobId, Blobs, Store, StoreError, TypedTree};
 
+use super::DocumentsHandle;
 use super::error::DocumentError;
 use crate::screen::frames::Frames;
 
@@ -371,15 +372,21 @@ impl Files {
     /// # Errors
     /// When the disk fails.
     pub async fn sweep_folder(&self, needed: &HashSet<BlobId>) -> Result<(), StoreError> {
-        let mut left = self.0.blobs.older_than(LEFT_BEHIND_AFTER).await?;
-        let frames = Frames::blobs_of(&self.0.store)?;
-        let results = troupe_policy::kept::blobs_of(&self.0.store)?;
-        left.retain(|id| !frames.contains(id) && !results.contains(id) && !needed.contains(id));
+        let left = self.orphans(LEFT_BEHIND_AFTER, needed).await?;
         if !left.is_empty() {
             tracing::info!(files = left.len(), "deleting files that belong to no document");
         }
         self.remove_unneeded(left.into_iter(), needed).await?;
         Ok(())
+    }
+
+    /// The files of at least this age that no record needs.
+    async fn orphans(&self, age: Duration, needed: &HashSet<BlobId>) -> Result<Vec<BlobId>, StoreError> {
+        let mut left = self.0.blobs.older_than(age).await?;
+        let frames = Frames::blobs_of(&self.0.store)?;
+        let results = troupe_policy::kept::blobs_of(&self.0.store)?;
+        left.retain(|id| !frames.contains(id) && !results.contains(id) && !needed.contains(id));
+        Ok(left)
     }
 
     async fn remove_unneeded(
@@ -412,6 +419,18 @@ impl Files {
         self.0.here.remove(id.as_str()).await?;
         self.0.expected.lock().remove(id);
         Ok(None)
+    }
+}
+
+impl DocumentsHandle {
+    /// For how long this node may keep files that no record needs, if it has any. Their records may be on their way.
+    ///
+    /// # Errors
+    /// When the disk fails.
+    pub async fn orphans_remain_for(&self) -> Result<Option<Duration>, StoreError> {
+        let needed = self.shared.view.load().blobs();
+        let orphans = self.shared.tools.files.orphans(Duration::ZERO, &needed).await?;
+        Ok((!orphans.is_empty()).then_some(LEFT_BEHIND_AFTER + super::REMOVE_PASSED_EVERY))
     }
 }
 

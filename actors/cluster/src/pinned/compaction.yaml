@@ -9,3 +9,4 @@ answer:
     bytes_before: u64
     bytes_after: u64
     write_pause_ms: u64
+    remaining: list of text

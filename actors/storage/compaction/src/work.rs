@@ -108,6 +108,8 @@ impl Compactor {
         let removed = self.await_unneeded_files().await;
         let unstaged = self.store.remove_abandoned_pieces().await.map_err(failed);
         let vacuumed = self.history.vacuum().await.map_err(failed);
+        // Before the rewrite, which keeps whatever is there now.
+        let remaining = self.remaining().await;
         // The log first, because its entries are in the database.
         self.check_space().await?;
         self.log
@@ -115,7 +117,7 @@ impl Compactor {
             .await
             .map_err(failed)?;
         let compacted = self.store.compact().await.map_err(failed)?;
-        swept.and(removed).and(unstaged).and(vacuumed)?;
+        let remaining = swept.and(removed).and(unstaged).and(vacuumed).and(remaining)?;
         let store = self.store.clone();
         in_background(move || write_time(&store, began_at)).await?;
         Ok(NodeCompaction {
@@ -123,7 +125,27 @@ impl Compactor {
             bytes_before: compacted.bytes_before,
             bytes_after: compacted.bytes_after,
             write_pause_ms: compacted.write_pause.as_millis() as u64,
+            remaining,
         })
+    }
+
+    /// The deleted data that cannot be removed safely yet, in words.
+    async fn remaining(&self) -> Result<Vec<String>, ServiceError> {
+        let mut remaining = Vec::new();
+        if let Some(time) = self.documents.orphans_remain_for().await.map_err(failed)? {
+            remaining.push(format!(
+                "files without a record remain until {} at the latest",
+                now().plus(time)
+            ));
+        }
+        let kept = self.kept.clone();
+        if let Some(time) = in_background(move || Ok(kept.expired_remain_for())).await? {
+            remaining.push(format!(
+                "the records of expired results remain until a compaction after {}",
+                now().plus(time)
+            ));
+        }
+        Ok(remaining)
     }
 
     /// Runs the sweeps that otherwise wait for their timers.

@@ -73,7 +73,8 @@ pub enum NodeCommand {
     /// Remove deleted data from the disks of all nodes now, and free its space.
     ///
     /// The nodes compact one at a time while the cluster serves. If a node is down or fails, the others still compact,
-    /// and the command fails and names that node. Nodes also compact by themselves; see `store.erase_within_ms`.
+    /// and the command fails and names that node. It warns of deleted data that must stay a while longer. Nodes also
+    /// compact by themselves; see `store.erase_within_ms`.
     Compact,
     /// Make a node a voter, which takes part in leader elections and confirms writes.
     ///
@@ -206,7 +207,11 @@ pub async fn run(client: &Client, command: NodeCommand, output: Output) -> Resul
 fn compactions_in_words(done: &Compactions) -> String {
     let size = |bytes: u64| format!("{:.1} MB", bytes as f64 / 1e6);
     let mut table = Table::new(&["node", "before", "after", "write pause"]);
+    let mut warnings = String::new();
     for node in &done.nodes {
+        for remaining in &node.remaining {
+            let _ = write!(warnings, "\nwarning: on {}, {remaining}", node.node_name);
+        }
         let pause = format!("{} ms", node.write_pause_ms);
         table.row([
             node.node_name.clone(),
@@ -215,7 +220,7 @@ fn compactions_in_words(done: &Compactions) -> String {
             pause,
         ]);
     }
-    table.to_string()
+    format!("{table}{warnings}")
 }
 
 /// Whether a node uses the key `admin`, which the first node of a cluster creates. Removing another node revokes its key, but

@@ -224,6 +224,7 @@ async fn a_file_stays_until_its_record_expires() {
             .await
             .unwrap();
         assert_eq!(context.store.blobs().contains(&blob).await, stays);
+        assert_eq!(bed.kept.expired_remain_for().is_none(), stays);
         assert_eq!(bed.kept.get(run.id(), None).await.is_ok(), stays);
     }
 }

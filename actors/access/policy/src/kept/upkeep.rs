@@ -121,6 +121,11 @@ impl KeptHandle {
         }
     }
 
+    /// For how long a [`sweep`](Self::sweep) may spare the records of expired results, if there are any. Blocks.
+    pub fn expired_remain_for(&self) -> Option<Duration> {
+        (!self.context.take_stock().expired.is_empty()).then_some(REMOVED_AFTER)
+    }
+
     /// Gives up the calls that this node has sent, right before it stops: their outcome is unknown, whatever error the stop causes.
     ///
     /// # Errors

@@ -65,6 +65,7 @@ async fn invite(State(state): State<ApiState>, caller: Caller) -> ApiResult<impl
 
 /// Removes deleted data from the disks of all nodes, one node at a time, while the cluster serves. The response arrives
 /// when all nodes have compacted. If a node is down or fails, the others still compact, and the error names that node.
+/// `remaining` lists deleted data that must stay a while longer.
 #[utoipa::path(
     post, path = "/api/v1/cluster/compactions", tag = "cluster", responses((status = 200, body = Compactions))
 )]
