@@ -169,6 +169,11 @@ async fn an_erased_person_leaves_no_words_on_any_node() {
         assert_eq!(files_containing(&node.data(), ADA), Vec::<PathBuf>::new());
         node.cli(&["audit", "verify"]).await.ok();
     }
+    let verified = first.cli(&["audit", "verify"]).await;
+    assert!(
+        verified.stderr.contains("the check covers neither"),
+        "{verified:?}"
+    );
     let pseudonym = erased["pseudonym"].as_str().unwrap();
     for path in ["/api/v1/audit", "/api/v1/call-records"] {
         let listed = first.api.get(path).await.ok().to_string();

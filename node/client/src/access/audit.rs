@@ -96,6 +96,11 @@ async fn verify(client: &Client, contains: Option<String>, output: Output) -> Re
     let query = Vec::from_iter(contains.map(|digest| ("contains", digest)));
     let checked = client.get(&["audit", "verify"], &query).await?;
     let is_intact = checked["fault"].is_null();
+    if checked["erased_entries"].as_u64() > Some(0) {
+        output.note(
+            "the check covers neither the names and values in entries changed by erasures, nor that an erasure has changed them",
+        );
+    }
     output.show(checked, |checked: AuditVerification| match checked.fault {
         Some(fault) => format!("the check failed: {fault}"),
         None => format!(

@@ -263,6 +263,11 @@ mod tests {
         let mut forged = record.clone();
         forged.entries[1].subject.push('!');
         assert_ne!(forged.digest(), digest, "the other entry is still protected");
+        // A forged mark keeps the digest, but cannot be hidden.
+        let (mut marked, entry) = (record.clone(), forged.entries[1].clone());
+        marked.replace_texts(1, entry);
+        assert_eq!((marked.digest(), marked.erased_entries()), (digest.clone(), 2));
+        assert!(marked.into_events().all(|event| event.detail.is_some()));
 
         assert_eq!(erase_record(&mut record, &Erasure::of(eve)), 2);
         assert_eq!(record.digest(), digest);
