@@ -4,7 +4,7 @@
 //! The questions are sums, which the phrasebook answers with one call. Written bytes are the sectors that the disk takes from all
 //! processes, so measure on a quiet machine.
 
-use std::{fs, io, os::unix::fs::MetadataExt, path::Path};
+use std::{fs, io, os::unix::fs::MetadataExt, path::Path, time::Duration};
 
 use clap::Args;
 use futures::{StreamExt, TryStreamExt, stream};
@@ -27,6 +27,9 @@ const QUESTIONS_PER_CHAT: u32 = 10;
 const CALLERS: usize = 8;
 /// The unit in which files count their blocks.
 const BLOCK_BYTES: u64 = 512;
+/// mimalloc gives freed memory back after a second, and only in the course of later allocations.
+const PURGE_DUE_AFTER: Duration = Duration::from_millis(1_500);
+const PURGING_REQUESTS: u32 = 200;
 
 /// The arguments of `troupe bench questions`.
 #[derive(Debug, Args)]
@@ -87,6 +90,10 @@ async fn measure(node: &BenchNode, chats: u32, progress: Progress<'_>) -> Result
     }
     let deleted = stage("deleted")?;
     compact(data, progress).await?;
+    tokio::time::sleep(PURGE_DUE_AFTER).await;
+    for _ in 0..PURGING_REQUESTS {
+        node.send(Method::GET, "/api/v1/conversations", None).await?;
+    }
     let emptied = stage("deleted and compacted")?;
 
     let limits = [

@@ -37,8 +37,10 @@ async fn the_benchmark_of_questions_measures_each_stage() {
         String::from_utf8_lossy(&printed.stderr)
     );
     let report: Value = serde_json::from_slice(&printed.stdout).unwrap();
-    let is_measured = |stage: usize| report["stages"][stage]["question_kb"].as_f64() > Some(0.0);
-    assert!((0..4).all(is_measured), "{report}");
+    for figure in ["question_kb", "heap_mb"] {
+        let is_measured = |stage: usize| report["stages"][stage][figure].as_f64() > Some(0.0);
+        assert!((0..4).all(is_measured), "{report}");
+    }
 }
 
 async fn add_user(node: &Node, name: &str) -> Api {
