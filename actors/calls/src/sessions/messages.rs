@@ -266,7 +266,7 @@ impl Drop for Unhurried {
         if let Some(call) = self.call.take().filter(|_| !std::thread::panicking()) {
             // If the table cannot take it, the call ends here, as it would with the node.
             let _ = self.mailbox.tell(SessionMessage::Finish(Box::pin(async {
-                let _nobody_waits = early::without_caller(call).await;
+                let _unclaimed_answer = early::without_caller(call).await;
             })));
         }
     }

@@ -223,7 +223,7 @@ impl AccessView {
         later.collect()
     }
 
-    /// The keys whose secrets a later view lacks, without grants: nobody has their secrets.
+    /// The keys whose secrets a later view lacks. Grants are left out, because their clients present tokens instead.
     pub(super) fn keys_missing_in(&self, later: &Self) -> Vec<(TokenHash, KeyInfo)> {
         let keys = self.keys.iter();
         let missing = keys.filter(|(hash, key)| !later.keys.contains_key(hash) && key.record.grant.is_none());
