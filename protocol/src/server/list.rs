@@ -138,6 +138,8 @@ pub struct ServerQuery {
     pub search: Option<String>,
     /// Only servers with this status.
     pub status: Option<HealthStatus>,
+    /// Only servers that are not offline and have the warning `calls_failing`; with `false`, only the others.
+    pub failing: Option<bool>,
     /// Order: `name`, `title`, `status`, `latency`, `uptime`, `last_active` or `updated`; a leading `-` reverses the
     /// order. Default: by name, or by relevance for a search.
     #[param(value_type = Option<String>)]

@@ -59,7 +59,7 @@ impl RegistryView {
     ) -> Result<ServerPage, RegistryError> {
         let limit = checked_limit(query.limit)?;
         let search = checked_search(query.search.as_deref())?;
-        let mut hits = self.hits(&search, query.status, health, failing, shows_all_tools);
+        let mut hits = self.hits(&search, query, health, failing, shows_all_tools);
         hits.retain(|hit| is_shown(&hit.listed.entry.name));
         match query.sort {
             Some(sort) => hits.sort_by(|a, b| in_order(sort, a, b)),
@@ -172,20 +172,25 @@ impl RegistryView {
     fn hits<'a>(
         &'a self,
         search: &Search,
-        status: Option<HealthStatus>,
+        query: &ServerQuery,
         health: &'a Health,
         failing: &BTreeSet<String>,
         shows_all_tools: impl Fn(&ServerName) -> bool,
     ) -> Vec<Hit<'a>> {
         let hit = |listed: &'a Arc<Listed>| {
             let report = health.get(&listed.entry.name).map(AsRef::as_ref);
-            if status.is_some_and(|wanted| wanted != status_of(&listed.entry, report)) {
+            let status = status_of(&listed.entry, report);
+            if query.status.is_some_and(|wanted| wanted != status) {
+                return None;
+            }
+            let is_failing = failing.contains(listed.entry.name.as_str());
+            let counts_as_failing = is_failing && status != HealthStatus::Offline;
+            if query.failing.is_some_and(|wanted| wanted != counts_as_failing) {
                 return None;
             }
             let searches_tools = !search.is_empty() && shows_all_tools(&listed.entry.name);
             let tools = searches_tools.then(|| report.map_or("", |report| &*report.tool_names));
             let fit = search.fit(&listed.text, tools)?;
-            let is_failing = failing.contains(listed.entry.name.as_str());
             Some(Hit {
                 listed,
                 report,

@@ -553,23 +553,14 @@ fn test_in_words(name: &str, report: &TestReport) -> String {
 async fn list(client: &Client, args: ListArgs, output: Output) -> Result<ExitCode, CliError> {
     let mut query = vec![("limit", args.limit.to_string())];
     query.extend(args.search.map(|search| ("search", search)));
-    // The node filters by health checks, which a failing server passes.
-    let checked = args.status.clone().filter(|status| status != "failing");
-    query.extend(checked.map(|status| ("status", status)));
-    query.extend(args.sort.map(|sort| ("sort", sort)));
-    let mut page = client.get(&["servers"], &query).await?;
-    if let (Some(status), Some(items)) = (&args.status, page["items"].as_array_mut()) {
-        let listed = items.len();
-        items.retain(|item| {
-            (item["is_failing"] == true && item["status"] != "offline") == (status == "failing")
-        });
-        let left_out = (listed - items.len()) as u64;
-        page["total"] = page["total"]
-            .as_u64()
-            .unwrap_or(0)
-            .saturating_sub(left_out)
-            .into();
+    match args.status {
+        Some(status) if status == "failing" => query.push(("failing", "true".to_owned())),
+        // A failing server passes its health checks, but is not listed as online.
+        Some(status) => query.extend([("status", status), ("failing", "false".to_owned())]),
+        None => {}
     }
+    query.extend(args.sort.map(|sort| ("sort", sort)));
+    let page = client.get(&["servers"], &query).await?;
     output.show(page, list_in_words)?;
     Ok(ExitCode::SUCCESS)
 }

@@ -127,6 +127,19 @@ fn lists_are_filtered_sorted_and_paged() {
         |_| true,
     );
     assert_eq!(names(&judged.unwrap()), ["b", "c", "d", "a"]);
+    // The filter finds a failing server beyond the first page, and leaves out one that is offline.
+    let failing = BTreeSet::from(["b".to_owned(), "c".to_owned()]);
+    let only_failing = query(json!({"failing": true, "limit": 1}));
+    let page = view.list_shown(
+        &only_failing,
+        &health,
+        &failing,
+        Audience::Others,
+        |_| true,
+        |_| true,
+    );
+    let page = page.unwrap();
+    assert_eq!((names(&page), page.total), (vec!["c"], 1));
     assert_eq!(names(&list(json!({"sort": "-name"}))), ["d", "c", "b", "a"]);
 
     let first = list(json!({"limit": 3}));

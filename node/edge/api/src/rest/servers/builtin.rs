@@ -35,6 +35,9 @@ pub async fn add_to(page: &mut ServerPage, query: &ServerQuery, state: &ApiState
     let Some(line) = summary(state).await else {
         return;
     };
+    if query.failing.is_some_and(|wanted| wanted != line.is_failing) {
+        return;
+    }
     page.total += 1;
     if query.cursor.is_none() {
         page.items.insert(0, line);
