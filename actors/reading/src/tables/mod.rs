@@ -4,6 +4,7 @@
 //! - [`markdown`]: tables in a document's text; [`rows`]: their rows; [`totals`]: rows with totals; [`groups`]: groups that are named once
 //! - [`sheet`]: tables from rows; [`cell`]: a cell of a workbook; [`remarks`]: its value in the text
 //! - [`figures`], [`dates`]: how numbers and dates are written; [`values`]: numbers to compute with
+//! - [`unsure`]: doubts about the names or the extent of a table
 //! - [`days`]: dates without a year; `months`: names of months and weekdays
 //! - [`notation`]: decimal signs and the order of dates; `forms`: what a cell holds, and how it is written
 
@@ -24,4 +25,5 @@ pub mod rows;
 pub mod sheet;
 pub mod totals;
 pub mod units;
+pub mod unsure;
 pub mod values;
