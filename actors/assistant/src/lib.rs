@@ -8,13 +8,12 @@
 //! - [`responder`]: what leads that loop
 //! - [`screen`]: the content of people's screens
 //! - [`router`]: the index of all tools, and their ranking
-//! - [`calls`]: calling a tool; [`chat`]: the client of language models
+//! - [`calls`]: calling a tool
 //! - [`tools`]: a tool's description, schema, effect, form and results
 //! - [`words`]: stems, synonyms and places
 
 pub mod builtin;
 pub mod calls;
-pub mod chat;
 pub mod conversation;
 pub mod documents;
 pub mod responder;

@@ -5,7 +5,7 @@
 
 use futures::future::join_all;
 use serde_json::Value;
-use troupe_assistant::chat::{ChatClient, Service};
+use troupe_chat::{ChatClient, Service};
 use troupe_protocol::language_model::ModelApi;
 
 use crate::servers::{self, GetError, own_name};

@@ -1,7 +1,7 @@
 //! Why a language model was not connected, and what to do.
 
-use troupe_assistant::chat::Outage;
-use troupe_assistant::chat::models::NotConnected;
+use troupe_chat::Outage;
+use troupe_chat::models::NotConnected;
 use troupe_protocol::access::TemplateError;
 use troupe_protocol::error::{Code, Coded};
 use troupe_runtime::AskError;

@@ -37,10 +37,10 @@ use troupe_protocol::language_model::{
     ConnectLanguageModel, LanguageModelPatch, LanguageModelTrial, LocalModelServer, ModelPrices,
 };
 
-use troupe_assistant::chat::connected::ConnectedModels;
-use troupe_assistant::chat::models::LanguageModels;
-use troupe_assistant::chat::sign_in::SignIn;
-use troupe_assistant::chat::{ChatClient, EndpointSettings, Service};
+use troupe_chat::connected::ConnectedModels;
+use troupe_chat::models::LanguageModels;
+use troupe_chat::sign_in::SignIn;
+use troupe_chat::{ChatClient, EndpointSettings, Service};
 use troupe_cluster::{ClusterHandle, RefreshView};
 use troupe_limits::LimitsHandle;
 use troupe_models::endpoint::usage::{EndpointTotals, Prices};

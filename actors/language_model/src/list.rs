@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use troupe_assistant::chat::models::{NAME_BYTES_MAX, NotConnected};
+use troupe_chat::models::{NAME_BYTES_MAX, NotConnected};
 use troupe_protocol::language_model::{ConnectLanguageModel, LanguageModelPatch};
 
 use crate::LanguageModelError;

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use reqwest::header::HeaderName;
-use troupe_assistant::chat::sign_in::SignIn;
+use troupe_chat::sign_in::SignIn;
 use troupe_protocol::access::{ClearText, SecretName, SecretTemplate};
 use troupe_protocol::cluster::ClusterFormat;
 use troupe_store::Store;

@@ -6,7 +6,7 @@ use futures::future::join_all;
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
 use tokio::time::{Instant, sleep};
-use troupe_assistant::chat::{ChatClient, Outage, Service};
+use troupe_chat::{ChatClient, Outage, Service};
 use troupe_protocol::error::innermost;
 use troupe_protocol::language_model::{LanguageModelProvider, LocalModelServer, ModelApi};
 use troupe_runtime::Deadline;

@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures::future::join_all;
-use troupe_assistant::chat::ChatClient;
+use troupe_chat::ChatClient;
 use troupe_models::endpoint::usage::{EndpointTotals, Prices};
 use troupe_protocol::api::{Severity, Warning};
 use troupe_protocol::language_model::{LanguageModel, LanguageModelStatus, ModelPrices};

@@ -1,7 +1,7 @@
 //! Reads and writes the list of models, together with their API keys.
 
 use secrecy::SecretString;
-use troupe_assistant::chat::sign_in::SECRET_USER;
+use troupe_chat::sign_in::SECRET_USER;
 use troupe_protocol::access::{SecretName, SecretTemplate};
 use troupe_runtime::Deadline;
 use troupe_store::replicated::WRITE_WITHIN;

@@ -12,7 +12,7 @@ use secrecy::SecretString;
 use serde_json::{Value, json};
 use tokio::net::TcpListener;
 use tokio_util::task::AbortOnDropHandle;
-use troupe_assistant::chat::{ChatClient, EndpointSettings, Service};
+use troupe_chat::{ChatClient, EndpointSettings, Service};
 use troupe_models::endpoint::usage::Prices;
 use url::Url;
 

@@ -4,7 +4,7 @@ use std::time::{Duration, Instant};
 
 use serde_json::json;
 use tokio::time::sleep;
-use troupe_assistant::chat::{
+use troupe_chat::{
     ChatClient, ChatMessage, ChatReply, ChatRequest, EndpointError, EndpointSettings, FunctionCall,
     FunctionTool, ToolChoice,
 };

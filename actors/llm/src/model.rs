@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 use futures::future::BoxFuture;
 use serde_json::Value;
 use tokio_util::sync::CancellationToken;
-use troupe_assistant::chat::ChatMessage;
+use troupe_chat::ChatMessage;
 use troupe_models::onnx::ModelError;
 use troupe_models::worker::{IDLE_MAX, Priority, Worker};
 use troupe_phrasebook::routing::planner::{embedded::LocalModel, file};

@@ -3,8 +3,8 @@
 use std::{fmt::Write as _, path::PathBuf, process::ExitCode, sync::Arc, time::Duration};
 
 use clap::Args;
-use troupe_assistant::chat::{ChatClient, EndpointSettings};
 use troupe_assistant::router::bench::parse_lines;
+use troupe_chat::{ChatClient, EndpointSettings};
 use troupe_client::error::CliError;
 use troupe_client::output::Output;
 use troupe_config::read_key_file;

@@ -8,10 +8,10 @@ use std::sync::Arc;
 
 use futures::future::BoxFuture;
 use serde_json::Value;
-use troupe_assistant::chat::{
+use troupe_assistant::tools::schema;
+use troupe_chat::{
     ChatClient, ChatMessage, ChatReply, ChatRequest, EndpointError, FunctionCall, FunctionTool,
 };
-use troupe_assistant::tools::schema;
 use troupe_phrasebook::routing::planner::{
     Filled, Plan, PlanRequest, Planner, RulesPlanner, ValueSource, repair,
 };

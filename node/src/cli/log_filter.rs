@@ -38,6 +38,7 @@ const MOVED_MODULES: &[(&str, &str)] = &[
     ("troupe_actors::store", "troupe_store"),
     ("troupe_actors::upstream", "troupe_gateway::upstream"),
     ("troupe_actors::vault", "troupe_gateway::vault"),
+    ("troupe_assistant::chat", "troupe_chat"),
     (
         "troupe_assistant::conversation::unwritten",
         "troupe_assistant::conversation::write_failures",

@@ -2,13 +2,13 @@
 
 use std::{path::PathBuf, sync::Arc};
 
-use troupe_assistant::chat::connected::ConnectedModels;
-use troupe_assistant::chat::{ChatClient, EndpointSettings};
 use troupe_assistant::router::outcomes::Outcomes;
 use troupe_assistant::router::tool_prior::ToolPrior;
 use troupe_assistant::router::{
     KeptTools, NodeServers, RouterHandle, RouterServices, RouterStorage, WorkShare,
 };
+use troupe_chat::connected::ConnectedModels;
+use troupe_chat::{ChatClient, EndpointSettings};
 use troupe_cluster::ClusterHandle;
 use troupe_config::{Config, RouterConfig, read_key_file};
 use troupe_connections::health::HealthHandle;

@@ -9,9 +9,9 @@ use troupe_protocol::error::Code;
 use troupe_protocol::screen::ScreenFrame;
 
 use super::server::{BuiltinServices, failure, refused, shown, stopping};
-use crate::chat::Picture;
 use crate::screen::messages::FramePlace;
 use crate::screen::{GlazyrHandle, Want};
+use troupe_chat::Picture;
 use troupe_runtime::Deadline;
 
 /// Member of the result's `_meta` with the capture.

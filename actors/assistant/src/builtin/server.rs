@@ -26,12 +26,12 @@ use super::calculator::Calculator;
 use super::script::{self, Scripts};
 use super::tools::{self, DESCRIPTION, SERVER_NAME};
 use super::{chats, clock, documents, files, reading, screen};
-use crate::chat::Picture;
 use crate::conversation::ConversationsHandle;
 use crate::documents::DocumentsHandle;
 use crate::router::RouterHandle;
 use crate::screen::GlazyrHandle;
 use crate::tools::{Arguments, schema};
+use troupe_chat::Picture;
 
 /// The revision of MCP in which the built-in server answers.
 const PROTOCOL_VERSION: &str = "2026-07-28";

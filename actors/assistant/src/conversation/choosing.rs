@@ -9,7 +9,7 @@ use troupe_protocol::server::ServerName;
 
 use super::error::{ALLOWED_TOOLS_MAX, ConversationError};
 use super::handle::ConversationsHandle;
-use crate::chat::models::NotConnected;
+use troupe_chat::models::NotConnected;
 
 /// Longest name of an allowed tool with its server.
 const TOOL_BYTES_MAX: usize = 256;

@@ -8,7 +8,7 @@ use troupe_store::{StoreError, WriteError};
 
 use super::eviction::AWAKE_MAX;
 use super::state::TURNS_MAX;
-use crate::chat::models::NotConnected;
+use troupe_chat::models::NotConnected;
 
 /// Tools that a person may allow for one conversation.
 pub(super) const ALLOWED_TOOLS_MAX: usize = 200;

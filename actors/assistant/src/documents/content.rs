@@ -17,8 +17,8 @@ use super::excerpt::Excerpt;
 use super::handle::DocumentsHandle;
 use super::record::Stage;
 use super::view::Entry;
-use crate::chat::Picture;
 use crate::conversation::model_services::{AttachmentReader, Presented};
+use troupe_chat::Picture;
 
 /// Longest wait for the text of a picture, which is of use without.
 const RECOGNISED_WITHIN: Duration = Duration::from_secs(20);

@@ -17,9 +17,9 @@ use super::index::meaning::QuestionTexts;
 use super::index::{Catalog, Query, ToolIndex, Vectors};
 use super::selection::{self, Ranked};
 use super::sources::{ToolChange, ToolSource};
-use crate::chat::connected::ConnectedModels;
 use crate::tools::document::{ContentHash, ToolDocument};
 use crate::tools::general;
+use troupe_chat::connected::ConnectedModels;
 use troupe_models::embedding::Embedder;
 use troupe_runtime::{Deadline, Mailbox, Reply};
 

@@ -50,12 +50,12 @@ pub use node_servers::NodeServers;
 pub use sources::ToolSource;
 pub use storage::{KeptTools, RouterStorage, WorkShare};
 
-use crate::chat::connected::ConnectedModels;
 use crate::tools::document::ToolDocument;
 use embedding::{Embedded, Embedding};
 use messages::RouterContext;
 use sources::ToolChange;
 use state::{Effect, Recall, RouterState};
+use troupe_chat::connected::ConnectedModels;
 use troupe_models::embedding::Embedder;
 use troupe_runtime::{Actor, ActorError, ChildSpec, Context, Deadline, Mailbox, SendError, System};
 use troupe_store::{Store, TreeFeed};

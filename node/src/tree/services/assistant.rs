@@ -2,7 +2,6 @@
 
 use std::sync::Arc;
 
-use troupe_assistant::chat::connected::ConnectedModels;
 use troupe_assistant::conversation::{
     ConversationServices, ConversationsHandle,
     model_services::{IntroductionLookup, ModelServices},
@@ -10,6 +9,7 @@ use troupe_assistant::conversation::{
 use troupe_assistant::documents::ProducedFiles;
 use troupe_assistant::router::{RouterHandle, outcomes::Outcomes};
 use troupe_assistant::{documents::DocumentsHandle, screen::GlazyrHandle};
+use troupe_chat::connected::ConnectedModels;
 use troupe_config::Config;
 use troupe_connections::health::{self, HealthHandle};
 use troupe_connections::upstream::UpstreamsHandle;

@@ -1,6 +1,6 @@
 //! How the context of a model is shared among the parts of a request. Pure.
 
-use crate::chat::ChatMessage;
+use troupe_chat::ChatMessage;
 
 /// Bytes of a token in JSON and in languages with short tokens: an estimate had better be too high.
 pub const BYTES_PER_TOKEN: usize = 3;

@@ -9,10 +9,10 @@ use super::budget::beginning;
 use super::offer::{FIND_TOOLS, function_name};
 use super::transcript::Call;
 use super::{Attempt, Thinking};
-use crate::chat::FunctionCall;
 use crate::responder::{PlannedCall, Response};
 use crate::tools::document::ToolDocument;
 use crate::tools::{Arguments, schema};
+use troupe_chat::FunctionCall;
 
 /// Tools that one search adds.
 const TOOLS_FOUND_MAX: usize = 5;

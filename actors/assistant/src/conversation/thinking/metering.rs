@@ -8,7 +8,7 @@ use troupe_runtime::trace;
 
 use super::budget::bytes_of;
 use super::{Failure, Thinking};
-use crate::chat::{ChatClient, ChatReply, ChatRequest, EndpointError, FunctionTool};
+use troupe_chat::{ChatClient, ChatReply, ChatRequest, EndpointError, FunctionTool};
 
 /// Counts an estimate when it is dropped, unless the request has ended in order.
 struct Running<'a> {

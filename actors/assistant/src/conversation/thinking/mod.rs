@@ -38,10 +38,6 @@ use troupe_protocol::routing::Candidate;
 
 use super::state::ModelReply;
 use super::storage::contents::Contents;
-use crate::chat::{
-    ChatClient, ChatMessage, ChatReply, ChatRequest, Ending, EndpointError, FunctionCall, FunctionTool,
-    ToolChoice,
-};
 use crate::responder::{Request, Responder, Response, Step};
 use crate::router::RouterHandle;
 use crate::tools::Arguments;
@@ -55,6 +51,10 @@ pub(super) use reading::{Reading, ResultId, ResultName};
 use services::{Introduction, ModelServices};
 use system_text::Briefing;
 pub(super) use transcript::{Entry, Page, Reply, Transcript};
+use troupe_chat::{
+    ChatClient, ChatMessage, ChatReply, ChatRequest, Ending, EndpointError, FunctionCall, FunctionTool,
+    ToolChoice,
+};
 use troupe_runtime::{ActorPath, Deadline, System};
 
 /// Tools that the index suggests for a message.

@@ -8,9 +8,9 @@ use serde_json::json;
 use troupe_protocol::mcp::names::listed_tool_name;
 
 use super::budget::Budget;
-use crate::chat::FunctionTool;
 use crate::tools::SERVER_NAME;
 use crate::tools::document::ToolDocument;
+use troupe_chat::FunctionTool;
 
 /// The function that finds more tools. It replaces the built-in tool of this name, which cannot add to the offer.
 pub const FIND_TOOLS: &str = "find_tools";

@@ -9,10 +9,10 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use troupe_protocol::id::TurnId;
 
-use crate::chat::Picture;
 use crate::conversation::state::RESULT_BYTES_KEY;
 use crate::tools::results::TEXT_IS_COMPLETE;
 use crate::tools::results::data::{blocks, wrapped};
+use troupe_chat::Picture;
 
 /// Pictures of one result.
 const PICTURES_MAX: usize = 8;

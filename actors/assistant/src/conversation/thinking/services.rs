@@ -9,7 +9,7 @@ use troupe_protocol::document::Attachment;
 use troupe_protocol::error::Problem;
 use troupe_protocol::language_model::ModelUsage;
 
-use crate::chat::Picture;
+use troupe_chat::Picture;
 use troupe_runtime::Deadline;
 
 /// The services that only a language model uses. A service that is absent adds nothing, and limits nothing.

@@ -7,9 +7,9 @@ use troupe_protocol::id::{ConversationId, TurnId};
 
 use super::budget::{BYTES_PER_TOKEN, Budget, beginning, bytes_of};
 use super::reading::Reading;
-use crate::chat::{ChatMessage, FunctionCall, NativeReply};
 use crate::conversation::storage::contents::Contents;
 use crate::tools::Arguments;
+use troupe_chat::{ChatMessage, FunctionCall, NativeReply};
 
 /// Providers refuse requests with many more pictures, or with more bytes of them.
 const PICTURES_MAX: usize = 40;

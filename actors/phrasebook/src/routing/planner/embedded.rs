@@ -15,7 +15,7 @@ use super::{
 };
 use crate::routing::arguments::{Role, Slot};
 
-use troupe_assistant::chat::ChatMessage;
+use troupe_chat::ChatMessage;
 
 /// A language model that runs in the node and writes JSON.
 pub trait LocalModel: Send + Sync {

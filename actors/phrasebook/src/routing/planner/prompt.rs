@@ -6,8 +6,8 @@
 use serde_json::{Map, Value, json};
 
 use crate::routing::planner::PlanRequest;
-use troupe_assistant::chat::ChatMessage;
 use troupe_assistant::tools::schema::{Parameter, ValueKind};
+use troupe_chat::ChatMessage;
 
 /// Items of a list that the model may write: some go on for ever.
 const ITEMS_MAX: usize = 16;

@@ -1,6 +1,6 @@
 //! Requests of this node to each language model, since the model was connected or changed.
 
-use troupe_assistant::chat::models::LanguageModels;
+use troupe_chat::models::LanguageModels;
 use troupe_models::endpoint::usage::EndpointTotals;
 use troupe_protocol::metric::{MetricKind, MetricValue};
 

@@ -13,7 +13,7 @@ mod transcript;
 
 use std::time::Duration;
 
-use troupe_assistant::chat::{ChatMessage, ChatRequest, Ending, ToolChoice};
+use troupe_chat::{ChatMessage, ChatRequest, Ending, ToolChoice};
 use troupe_protocol::{access::Principal, language_model::ModelUsage};
 use troupe_runtime::Deadline;
 

@@ -76,6 +76,9 @@ const AVOIDED_AFTER_FAILURE: Duration = Duration::from_secs(5);
 /// A request with a shorter deadline does not show that the endpoint is silent.
 const SILENCE_MIN: Duration = Duration::from_secs(10);
 
+/// The arguments of a call.
+type Arguments = Map<String, Value>;
+
 /// Where the endpoint is and how to use it.
 #[derive(Clone)]
 pub struct EndpointSettings {
@@ -465,4 +468,4 @@ impl ChatClient {
 }
 
 #[cfg(test)]
-pub(crate) mod tests;
+mod tests;

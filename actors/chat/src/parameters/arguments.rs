@@ -7,12 +7,12 @@ use serde_json::{Map, Value};
 
 use super::reading::{Kind, Members, Reader, merge, merge_alternatives};
 use super::{names, whole};
-use crate::tools::Arguments;
+use crate::Arguments;
 
 const DEPTH_MAX: usize = 32;
 
 /// The arguments with the tool's own names and types, and without those that have no value.
-pub(in crate::chat) fn restored(arguments: Arguments, schema: &Value) -> Arguments {
+pub(crate) fn restored(arguments: Arguments, schema: &Value) -> Arguments {
     let reader = Reader { root: schema };
     object(arguments, &whole(reader), reader, 0)
 }

@@ -14,7 +14,7 @@ use super::parameters::accepted_name;
 use super::picture::Picture;
 use super::reply::FunctionCall;
 use super::request::{ChatMessage, ChatRequest, Declaration};
-use crate::tools::Arguments;
+use crate::Arguments;
 
 /// Several endpoints accept no empty text.
 pub(super) const NOTHING: &str = "…";

@@ -15,7 +15,7 @@ use super::repetition::{Recent, said_once};
 use super::request::ChatRequest;
 use super::thoughts::{Said, Spoken};
 use super::written_calls::{self, Withholding};
-use crate::tools::Arguments;
+use crate::Arguments;
 use troupe_models::endpoint::usage::TokenUsage;
 use troupe_protocol::openai::chat::tokens_of;
 

@@ -7,7 +7,7 @@ use super::ending::CALLS_MAX;
 use super::parameters::accepted_name;
 use super::reply::FunctionCall;
 use super::request::ChatRequest;
-use crate::tools::Arguments;
+use crate::Arguments;
 
 const FUNCTION: &str = "<function=";
 const PARAMETER: &str = "<parameter=";
@@ -194,7 +194,7 @@ mod tests {
     use serde_json::json;
 
     use super::*;
-    use crate::chat::FunctionTool;
+    use crate::FunctionTool;
 
     fn request() -> ChatRequest {
         let tool = |name: &str| FunctionTool {
