@@ -165,3 +165,32 @@ async fn what_documents_do_not_say_is_not_answered() {
         assert!(said.starts_with(wanted), "{question}\n{said}");
     }
 }
+
+#[tokio::test]
+async fn nothing_is_computed_from_an_unsure_table() {
+    let node = Node::start().await;
+    let api = &node.api;
+    let doubt = "The names of this table's columns are uncertain.";
+    let names = "| Repair | Workshop | Hours | Amount |\n| --- | --- | --- | --- |\n";
+    let text = format!(
+        "{names}| 501 | Adler | 2 | 80.50 |\n| 502 | Brook | 3 | 95.00 |\n\n[{doubt}]\n\n\
+         {names}| 503 | Adler | 1 | 40.00 |\n| 504 | Brook | 7 | 210.25 |\n"
+    );
+    let repairs = read(api, "repairs.md", text.into_bytes()).await;
+    for question in [
+        "how many repairs are there?",
+        "what is the total of all repairs?",
+        "what is the average amount?",
+        "how many hours per workshop?",
+        "which repair has the highest amount?",
+    ] {
+        let said = answer(api, question, Some(&repairs)).await;
+        let reason = format!("I computed nothing, because I may have misread the table. {doubt}");
+        assert!(
+            said.starts_with(&reason) && said.contains("[1] repairs.md"),
+            "{question}\n{said}"
+        );
+    }
+    let said = answer(api, "which repairs did Adler do?", Some(&repairs)).await;
+    assert!(said.contains("503") && said.contains(doubt), "{said}");
+}

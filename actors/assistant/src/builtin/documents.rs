@@ -5,6 +5,7 @@ use serde_json::{Value, json};
 use troupe_outbound::BuiltinError;
 use troupe_protocol::access::Principal;
 use troupe_protocol::document::{CollectionName, Document, FoundPassage, SimilarPicture};
+use troupe_reading::tables::unsure::Unsure;
 use troupe_runtime::Deadline;
 
 use super::server::{BuiltinServices, failed, failure, read, said, structured};
@@ -158,7 +159,8 @@ fn in_words(passages: &[FoundPassage]) -> String {
         format!("[{number}] {source}\n{}", found.passage.text)
     };
     let text = (1..).zip(passages).map(whole).collect::<Vec<_>>().join("\n\n");
-    match passages.iter().any(|found| found.passage.text.starts_with('|')) {
+    let has_rows = |text: &str| text.starts_with('|') || Unsure::is_in(text);
+    match passages.iter().any(|found| has_rows(&found.passage.text)) {
         true => format!(
             "{}\n\nPassages show only some rows of a table. To filter, count or add up all rows, use query_tables.",
             text.trim_end()

@@ -7,6 +7,7 @@ use std::time::Duration;
 use futures::future::BoxFuture;
 use troupe_protocol::access::Principal;
 use troupe_protocol::document::{Attachment, DocumentId};
+use troupe_reading::sql::UnsureRows;
 use troupe_reading::tables::remarks;
 use troupe_reading::{Kind, ReadError};
 use troupe_runtime::Deadline;
@@ -45,7 +46,7 @@ pub struct DocumentExcerpt {
     pub excerpt: Excerpt,
     /// Its first and its last page.
     pub pages: Option<(u32, u32)>,
-    /// What the text of the document lacks.
+    /// What the text of the document lacks, and the doubts about the tables in the range.
     pub notes: Vec<String>,
 }
 
@@ -257,7 +258,14 @@ fn excerpt(
     let last = begin + excerpt.text.len().saturating_sub(1);
     let pages = entry.page_at(begin).zip(entry.page_at(last));
     excerpt.text = remarks::shown(&excerpt.text).into_owned();
-    let notes = entry.record.notes().to_vec();
+    let mut notes = entry.record.notes().to_vec();
+    // A range may begin far below the sentence that states a doubt.
+    for (unsure, at) in UnsureRows::of(text).within(begin..last + 1) {
+        let doubt = unsure.in_words(entry.page_at(at));
+        if !notes.contains(&doubt) {
+            notes.push(doubt);
+        }
+    }
     Ok(DocumentExcerpt {
         name,
         excerpt,

@@ -2,7 +2,7 @@
 //!
 //! A passage ends where the text does: at a heading, a paragraph, a sentence, a word, in this order. It never crosses a page,
 //! so that what is cited is found where it is said to be. Tables are split between their rows, and each passage of one has the
-//! names of the columns in its heading.
+//! doubts about the table and the names of the columns in its heading.
 
 use std::ops::Range;
 
@@ -10,10 +10,12 @@ use text_splitter::{ChunkConfig, MarkdownSplitter, TextSplitter};
 use troupe_protocol::text::shortened;
 
 use troupe_reading::Kind;
+use troupe_reading::sql::UnsureRows;
 use troupe_reading::tables::blocks::{Block, blocks};
 use troupe_reading::tables::markdown::{cells, push_row, push_rule};
 use troupe_reading::tables::remarks;
 use troupe_reading::tables::sheet::BETWEEN_GROUPS;
+use troupe_reading::tables::unsure::Unsure;
 use troupe_reading::tables::values::{DecimalSign, quantity_of};
 
 /// How long a passage is, in characters, where the text allows: about what the embedding model reads of a text.
@@ -60,7 +62,7 @@ pub struct PassageLocation {
     pub end: u32,
     /// From 1.
     pub page: Option<u32>,
-    /// The headings that it stands below; last, for rows of a table, the names of the columns.
+    /// The headings that it stands below; last, for rows of a table, the doubts about it and the names of the columns.
     pub heading: Option<String>,
 }
 
@@ -70,7 +72,7 @@ impl PassageLocation {
             .unwrap_or_default()
     }
 
-    /// The headings without the names of columns, and what a passage says with them: rows with their header.
+    /// The headings without the names of columns, and what a passage says with them: rows with their doubts and their header.
     pub fn shown(&self, said: String) -> (Option<String>, String) {
         let said = remarks::shown(&said).into_owned();
         let heading = self.heading.clone().unwrap_or_default();
@@ -82,12 +84,20 @@ impl PassageLocation {
             return (self.heading.clone(), said);
         };
         let names = cells(&heading[at..]);
-        let mut text = String::new();
+        let (mut text, mut above) = (String::new(), Vec::new());
+        for line in heading[..at]
+            .trim_end_matches(BETWEEN_HEADINGS)
+            .split(BETWEEN_HEADINGS)
+        {
+            match Unsure::of(line) {
+                Some(_) => text.extend([line, "\n\n"]),
+                None => above.push(line),
+            }
+        }
         push_row(&mut text, names.iter().map(|name| &**name));
         push_rule(&mut text, names.len());
-        let above = heading[..at].trim_end_matches(BETWEEN_HEADINGS);
         (
-            Some(above.to_owned()).filter(|above| !above.is_empty()),
+            Some(above.join(BETWEEN_HEADINGS)).filter(|above| !above.is_empty()),
             text + &said,
         )
     }
@@ -113,6 +123,7 @@ pub fn cut(document: &DocumentText, kind: Kind) -> Vec<PassageLocation> {
     let text = document.text.as_str();
     let is_markdown = !matches!(kind, Kind::Text | Kind::Picture);
     let lengths = lengths(text);
+    let unsure = UnsureRows::of(text);
     let mut headings = Headings::default();
     let mut places = Vec::new();
     for (page, range) in pages(document) {
@@ -132,9 +143,14 @@ pub fn cut(document: &DocumentText, kind: Kind) -> Vec<PassageLocation> {
                 let heading = match (is_markdown, columns) {
                     (false, _) => None,
                     (true, None) => headings.above(text, start, passage),
-                    (true, Some((names, caption))) => headings.above_row(text, start, names, caption),
+                    (true, Some((names, caption))) => {
+                        let doubts = unsure.within(start..end).map(|(doubt, _)| doubt);
+                        headings.above_row(text, start, names, caption, doubts)
+                    }
                 };
-                if !passage.chars().any(char::is_alphanumeric) {
+                let says_something =
+                    |line: &str| line.contains(char::is_alphanumeric) && Unsure::of(line).is_none();
+                if !passage.lines().any(says_something) {
                     continue;
                 }
                 places.push(PassageLocation {
@@ -251,8 +267,15 @@ impl Headings {
         self.joined(None)
     }
 
-    /// Those above a row of a table, with the line right above the table and the names of its columns.
-    fn above_row(&mut self, text: &str, start: usize, names: &str, caption: &str) -> Option<String> {
+    /// Those above a row of a table, with the line right above the table, the doubts about it and the names of its columns.
+    fn above_row(
+        &mut self,
+        text: &str,
+        start: usize,
+        names: &str,
+        caption: &str,
+        doubts: impl Iterator<Item = Unsure>,
+    ) -> Option<String> {
         self.advance(text, start);
         let above = self.joined(Some(caption.trim()).filter(|caption| !caption.is_empty()));
         let names = cells(names);
@@ -261,7 +284,9 @@ impl Headings {
             chars += name.chars().count() + 3;
             chars <= COLUMNS_CHARS_MAX
         });
-        let mut columns = String::new();
+        let mut columns: String = doubts
+            .flat_map(|doubt| [doubt.sentence(), BETWEEN_HEADINGS])
+            .collect();
         push_row(&mut columns, kept.map(|name| &**name));
         let columns = columns.trim_end();
         Some(match above {
@@ -354,6 +379,25 @@ mod tests {
             last.shown("| a".to_owned()),
             (Some("Crew".to_owned()), "| a".to_owned())
         );
+    }
+
+    #[test]
+    fn every_passage_of_an_unsure_table_says_so() {
+        let (doubt, names) = (Unsure::Extent.sentence(), "| name | age |\n| --- | --- |\n");
+        let rows = "| Ada Berg | 41 |\n".repeat(200);
+        let first = format!("{doubt}\n\n{names}{rows}\n\n");
+        let document = DocumentText {
+            text: format!("{first}{names}{rows}"),
+            pages: vec![0, first.len() as u32],
+        };
+        let places = cut(&document, Kind::Pdf);
+        assert!(places.len() > 4);
+        assert_eq!(places.last().unwrap().page, Some(2));
+        for place in places {
+            let (heading, shown) = place.shown(place.of(&document.text).to_owned());
+            assert_eq!(heading, None);
+            assert!(shown.starts_with(&format!("{doubt}\n\n{names}| Ada")), "{shown}");
+        }
     }
 
     #[test]

@@ -297,13 +297,14 @@ impl DocumentsHandle {
         let sheets: Vec<Option<&str>> = sheets.map(|sheet| sheet.filter(|_| has_sheets)).collect();
         let bound = |(number, name): (usize, String)| {
             let table = &database.tables[number];
+            let notes = table.with_pages(&table.notes, |at| entry.page_at(at));
             let source = TableSource {
                 table: name.clone(),
                 document_id: Some(entry.record.id),
                 name: entry.record.name.clone(),
                 sheet: sheets[number].map(str::to_owned),
                 page: entry.page_at(table.at),
-                notes: [&table.notes[..], entry.record.notes()].concat(),
+                notes: [&notes[..], entry.record.notes()].concat(),
             };
             let database = Arc::clone(&database);
             (

@@ -70,9 +70,17 @@ impl DocumentsHandle {
         source: &TableSource,
     ) -> Result<(), DocumentError> {
         let mut described = described(table, json!(source));
+        let mut doubts = table.with_pages(&table.doubts, |at| entry.page_at(at));
         // A fault in such a file is a fault in its rows.
         if entry.record.kind() == Kind::Csv {
-            described["doubts"] = json!([&table.doubts[..], entry.record.notes()].concat());
+            doubts.extend_from_slice(entry.record.notes());
+        }
+        described["doubts"] = json!(doubts);
+        if !table.unsure.is_empty() {
+            let unsure = table.unsure.iter();
+            described["unsure"] = unsure
+                .map(|(doubt, at)| doubt.in_words(entry.page_at(*at)))
+                .collect();
         }
         if let Some(segment) = entry
             .segment

@@ -115,7 +115,7 @@ pub async fn among(ask: &Ask<'_>, mut tables: Vec<Table<'_>>) -> Option<Outcome>
     tables.retain(|table| !table.columns.is_empty());
     for table in &tables {
         match Box::pin(in_any_words(ask, table, &tables)).await {
-            Ok(finding) => found.push((table, finding)),
+            Ok(finding) => found.push((table, finding.or_withheld())),
             Err(Miss::Unfit) => {}
             Err(Miss::Unread(unread)) => refusal = Some(unread.into()),
             Err(Miss::Unclear(reason)) => {
@@ -276,7 +276,7 @@ async fn follow_up(ask: &Ask<'_>, last: Last) -> Option<Outcome> {
         ..Hints::default()
     };
     match Box::pin(figures::answer(&table, &ask.sentence, &hints)).await {
-        Ok(finding) => Some(remembered(finding, &last.question).cited(&table.origin, &[])),
+        Ok(finding) => Some(remembered(finding.or_withheld(), &last.question).cited(&table.origin, &[])),
         Err(Miss::Unread(unread)) => Some(unread.into()),
         Err(Miss::Unclear(reason)) => Some(Outcome::declined(reason)),
         Err(Miss::Unfit) => Some(Outcome::declined(format!(

@@ -16,6 +16,7 @@ use crate::tables::cell_value::values_of;
 use crate::tables::groups::Names;
 use crate::tables::markdown::cells;
 use crate::tables::remarks::shown;
+use crate::tables::unsure::Unsure;
 
 /// The column with the number of each row in its table, from 1.
 const ROW_COLUMN: &str = "_row";
@@ -65,6 +66,8 @@ pub struct Table {
     pub notes: Vec<String>,
     /// The notes that answers repeat: what can be read in two ways, and what people do not see.
     pub doubts: Vec<String>,
+    /// The doubts that make every computed figure unreliable, each with a place in the text, in bytes.
+    pub unsure: Vec<(Unsure, usize)>,
     /// Each column with cells of another type, and the column that has their text.
     pub misfits: Vec<(String, String)>,
     /// Each column that cannot be computed as a whole, and a sentence with the cell and the cause.
@@ -140,12 +143,7 @@ fn load(
     let notation = survey.notation();
     let types = survey.columns();
     let mut table = Table::new(&header, &survey, &types);
-    table.heading = written.heading.map(str::to_owned);
-    table.at = written.parts.first().map_or(0, |part| part.start);
-    table.is_hidden = written.is_hidden;
-    if written.is_hidden {
-        table.add_doubt("This sheet is hidden in the workbook.".to_owned());
-    }
+    table.place_as(written);
 
     let mut insert = create(&table, connection, number)?;
     let (mut shown_names, mut stored_names) = (Names::new(survey.groups), Names::new(survey.groups));
@@ -249,6 +247,32 @@ impl Table {
         let columns: Vec<String> = self.columns.iter().map(column).collect();
         let columns = shortened(&columns.join(", "), COLUMNS_CHARS_MAX);
         format!("{}. Columns: {columns}", counted(self.rows, "row"))
+    }
+
+    /// Its notes or its doubts, with the page of each that is [`unsure`](Self::unsure).
+    pub fn with_pages(&self, notes: &[String], page_at: impl Fn(usize) -> Option<u32>) -> Vec<String> {
+        let mut notes = notes.to_vec();
+        for (unsure, at) in &self.unsure {
+            let plain = unsure.in_words(None);
+            if let Some(note) = notes.iter_mut().find(|note| **note == plain) {
+                *note = unsure.in_words(page_at(*at));
+            }
+        }
+        notes
+    }
+
+    /// Takes over what the text around its rows says.
+    fn place_as(&mut self, written: &Written<'_>) {
+        self.heading = written.heading.map(str::to_owned);
+        self.at = written.parts.first().map_or(0, |part| part.start);
+        self.is_hidden = written.is_hidden;
+        if written.is_hidden {
+            self.add_doubt("This sheet is hidden in the workbook.".to_owned());
+        }
+        self.unsure.clone_from(&written.unsure);
+        for (unsure, _) in &written.unsure {
+            self.add_doubt(unsure.in_words(None));
+        }
     }
 
     fn add_doubt(&mut self, doubt: String) {

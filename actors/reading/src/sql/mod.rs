@@ -20,3 +20,5 @@ pub(crate) mod survey;
 #[cfg(test)]
 mod tests;
 mod written;
+
+pub use written::UnsureRows;

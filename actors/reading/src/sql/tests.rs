@@ -7,12 +7,14 @@ use std::time::Duration;
 use jiff::civil::date;
 use serde_json::{Value, json};
 
+use super::UnsureRows;
 use super::columns::ColumnType;
 use super::database::Database;
 use super::query::{Bound, run};
 use crate::tables::cell::{Cell, Stored};
 use crate::tables::remarks::{Remark, shown};
 use crate::tables::sheet::RowWriter;
+use crate::tables::unsure::Unsure;
 
 fn cell(shown: &str, stored: impl Into<Option<Stored>>) -> Cell {
     Cell {
@@ -226,4 +228,32 @@ fn marks_and_struck_cells_leave_a_column_of_amounts() {
         rows(&table(&writer.finish()), "SELECT sum(Cost) FROM t"),
         json!([[1065]])
     );
+}
+
+#[test]
+fn doubt_about_one_part_holds_for_the_whole_table() {
+    let (names, doubt) = ("| Boat | Fee |\n| --- | --- |\n", Unsure::Names.sentence());
+    let text = format!(
+        "Fees\n\n{names}| Tern | 12 |\n\n{doubt}\n\n{names}| Gull | 30 |\n\n{doubt}\n\n{names}| Swan | 7 |\n\n\
+         | Pier | Berths |\n| --- | --- |\n| East | 4 |\n"
+    );
+    let at = |word: &str| text.find(word).unwrap();
+    let database = Database::of(&text).unwrap();
+    let [fees, piers] = database.tables.as_slice() else {
+        panic!("{:?}", database.tables);
+    };
+    assert_eq!(fees.rows, 3);
+    assert_eq!(fees.doubts, ["The names of this table's columns are uncertain."]);
+    assert_eq!(
+        fees.with_pages(&fees.notes, |place| (place == at("| Gull")).then_some(2)),
+        ["The names of this table's columns are uncertain (page 2)."]
+    );
+    assert!(piers.doubts.is_empty() && piers.unsure.is_empty());
+
+    let unsure = UnsureRows::of(&text);
+    let within = |word: &str| unsure.within(at(word)..at(word) + 1).collect::<Vec<_>>();
+    for word in ["Tern", "Gull", "Swan"] {
+        assert_eq!(within(word), [(Unsure::Names, at(word))]);
+    }
+    assert!(within("Fees").is_empty() && within("East").is_empty());
 }

@@ -14,6 +14,7 @@ use crate::tables::notation::Notation;
 use crate::tables::raised_cents;
 use crate::tables::remarks::{HIDDEN_SHEET, before_remarks};
 use crate::tables::rows::{Row, sampled};
+use crate::tables::unsure::Unsure;
 use crate::tables::values::DecimalSign;
 
 const FIGURES_BELOW_MAX: usize = 8;
@@ -28,14 +29,44 @@ pub struct Written<'a> {
     caption: &'a str,
     pub header: &'a str,
     pub parts: Vec<Range<usize>>,
+    /// The doubts of all parts, each with the beginning of the first part that has it.
+    pub unsure: Vec<(Unsure, usize)>,
+}
+
+/// The rows of a text that are in doubt, in their order. A doubt about one part of a table holds for all its parts.
+pub struct UnsureRows(Vec<(Range<usize>, Unsure)>);
+
+impl UnsureRows {
+    pub fn of(text: &str) -> Self {
+        let mut found = Vec::new();
+        if Unsure::is_in(text) {
+            for table in written(text) {
+                for part in &table.parts {
+                    found.extend(table.unsure.iter().map(|(unsure, _)| (part.clone(), *unsure)));
+                }
+            }
+        }
+        Self(found)
+    }
+
+    /// The doubts about the rows in a range of the text, each with the place from which it holds there.
+    pub fn within(&self, range: Range<usize>) -> impl Iterator<Item = (Unsure, usize)> {
+        let Range { start, end } = range;
+        let first = self.0.partition_point(|(rows, _)| rows.end <= start);
+        let met = self.0[first..]
+            .iter()
+            .take_while(move |(rows, _)| rows.start < end);
+        met.map(move |(rows, unsure)| (*unsure, rows.start.max(start)))
+    }
 }
 
 pub fn written(text: &str) -> Vec<Written<'_>> {
     let (mut tables, mut heading, mut may_continue) = (Vec::<Written<'_>>::new(), None, false);
-    let mut is_hidden = false;
+    let (mut is_hidden, mut stated) = (false, Vec::new());
     for block in blocks(text, 0..text.len(), true) {
         match block {
             Block::Prose(range) => {
+                stated.extend(text[range.clone()].lines().filter_map(Unsure::of));
                 for line in text[range].lines().filter(|line| line.starts_with('#')) {
                     if line.starts_with("## ") {
                         is_hidden = line.ends_with(HIDDEN_SHEET);
@@ -46,6 +77,7 @@ pub fn written(text: &str) -> Vec<Written<'_>> {
             }
             Block::Table { names, caption, rows } => {
                 let (header, caption) = (text[names].trim(), text[caption].trim());
+                let at = rows.start;
                 let continues = |last: &&mut Written<'_>| {
                     may_continue && last.header == header && (caption.is_empty() || caption == last.caption)
                 };
@@ -57,7 +89,15 @@ pub fn written(text: &str) -> Vec<Written<'_>> {
                         caption,
                         header,
                         parts: vec![rows],
+                        unsure: Vec::new(),
                     }),
+                }
+                if let Some(table) = tables.last_mut() {
+                    for unsure in stated.drain(..) {
+                        if table.unsure.iter().all(|(known, _)| *known != unsure) {
+                            table.unsure.push((unsure, at));
+                        }
+                    }
                 }
                 may_continue = true;
             }

@@ -3,6 +3,7 @@
 use std::ops::Range;
 
 use crate::tables::markdown::is_rule;
+use crate::tables::unsure::Unsure;
 
 /// Text that is split into passages at once, in bytes: the time for that grows faster than the text.
 const PROSE_BYTES_MAX: usize = 32 * 1024;
@@ -38,7 +39,8 @@ pub fn blocks(text: &str, range: Range<usize>, is_markdown: bool) -> Vec<Block> 
     while let Some(line) = lines.next() {
         if !is_markdown || !text[line.clone()].starts_with('|') {
             prose.end = line.end;
-            let is_blank = text[line.clone()].trim().is_empty();
+            // A doubt stands between a table and its title.
+            let is_blank = text[line.clone()].trim().is_empty() || Unsure::of(&text[line.clone()]).is_some();
             let is_below_title =
                 begins_paragraph && is_note(&text[line.clone()]) && is_title(&text[caption.clone()]);
             if !is_blank && !is_below_title {
@@ -184,6 +186,11 @@ mod tests {
             ("Boats 2026\n\nPlease sign each entry", "Boats 2026"),
             ("Boats 2026\n\nPier East", "Pier East"),
             ("## Boats\n\nall prices in euros", "all prices in euros"),
+            (
+                "Boats 2026\n\n[This table may be a part of a larger one.]",
+                "Boats 2026",
+            ),
+            ("[This table may be a part of a larger one.]", ""),
             ("The boats lie at the pier and\nin the shed", "in the shed"),
         ] {
             let text = format!("{lines}\n\n| a |\n| - |\n| 1 |\n");

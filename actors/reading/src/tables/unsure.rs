@@ -11,6 +11,28 @@ pub enum Unsure {
 }
 
 impl Unsure {
+    const ALL: [Self; 2] = [Self::Names, Self::Extent];
+
+    /// The doubt that a line states.
+    pub fn of(line: &str) -> Option<Self> {
+        let line = line.trim();
+        Self::ALL.into_iter().find(|unsure| unsure.sentence() == line)
+    }
+
+    /// Whether a text states any doubt.
+    pub fn is_in(text: &str) -> bool {
+        Self::ALL.iter().any(|unsure| text.contains(unsure.sentence()))
+    }
+
+    /// The doubt as answers and notes repeat it.
+    pub fn in_words(self, page: Option<u32>) -> String {
+        let words = self.sentence().trim_matches(['[', '.', ']']);
+        match page {
+            Some(page) => format!("{words} (page {page})."),
+            None => format!("{words}."),
+        }
+    }
+
     /// The paragraph that states the doubt.
     pub fn sentence(self) -> &'static str {
         match self {

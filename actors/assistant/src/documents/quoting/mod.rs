@@ -165,7 +165,7 @@ pub fn answer(passages: &[FoundPassage], best: Option<&Candidate>) -> (String, f
     let Some((found, best)) = passages.first().zip(best) else {
         return (NOTHING_FOUND.to_owned(), 0.0);
     };
-    let text = escape_markdown(&best.statement.shortened());
+    let text = escape_markdown(&best.statement.quoted());
     let source = escape_markdown(&source(found, &best.statement.headings));
     let quotation = format!("{text} [1]\n\n[1] {source}");
     match best.confidence() {
@@ -180,11 +180,12 @@ pub fn beginning(number: usize, first: &FoundPassage) -> String {
     if said.iter().any(|line| line.shape != Shape::Heading) {
         said.retain(|line| line.shape != Shape::Heading);
     }
+    let doubts = said.last().map(Statement::doubts).unwrap_or_default();
     let texts: Vec<String> = said.into_iter().map(|line| line.text).collect();
     let text = escape_markdown(&shortened_between_words(&texts.join(" "), BEGINNING_CHARS_MAX));
     let name = escape_markdown(&first.name);
     let source = escape_markdown(&source(first, first.passage.heading.as_slice()));
-    format!("{name} begins:\n\n{text} [{number}]\n\n[{number}] {source}")
+    format!("{name} begins:\n\n{text}{doubts} [{number}]\n\n[{number}] {source}")
 }
 
 /// The source of a statement below these headings, as `contract.pdf, page 4 (Terms › Notice)`.

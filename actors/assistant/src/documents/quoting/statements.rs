@@ -5,6 +5,7 @@ use troupe_protocol::text::{is_sentence_end, shortened_between_words};
 use crate::documents::passages::BETWEEN_HEADINGS;
 use troupe_reading::seen::{push_raised, without_struck};
 use troupe_reading::tables::markdown::{cells, is_rule};
+use troupe_reading::tables::unsure::Unsure;
 
 /// Longest statement that is quoted or judged whole, in characters.
 const STATEMENT_CHARS_MAX: usize = 600;
@@ -36,6 +37,8 @@ pub struct Statement {
     pub context: String,
     /// The columns and values of a row.
     pub fields: Vec<(String, String)>,
+    /// The doubts about the table of a row.
+    pub unsure: Vec<Unsure>,
     /// Statements of a text with no empty line between them have the same number.
     pub block: usize,
 }
@@ -58,6 +61,20 @@ impl Statement {
 
     pub fn shortened(&self) -> String {
         shortened_between_words(&self.text, STATEMENT_CHARS_MAX)
+    }
+
+    /// As an answer quotes it.
+    pub fn quoted(&self) -> String {
+        self.shortened() + &self.doubts()
+    }
+
+    /// What follows each quotation of it.
+    pub(super) fn doubts(&self) -> String {
+        let mut doubts = String::new();
+        for unsure in &self.unsure {
+            doubts.extend([" (", unsure.in_words(None).as_str(), ")"]);
+        }
+        doubts
     }
 
     /// What the reranking model reads of it.
@@ -86,6 +103,8 @@ pub fn statements(source: usize, name: &str, above: Option<&str>, text: &str) ->
         .lines()
         .map(|line| line.trim().trim_start_matches(['>', ' ']));
     let (mut lines, mut columns) = (lines.peekable(), Vec::new());
+    // The doubts about the next table, and about the present one.
+    let (mut stated, mut unsure) = (Vec::new(), Vec::new());
     while let Some(line) = lines.next() {
         let level = line.bytes().take_while(|byte| *byte == b'#').count();
         if line.starts_with('|') {
@@ -96,14 +115,19 @@ pub fn statements(source: usize, name: &str, above: Option<&str>, text: &str) ->
                 .is_some()
             {
                 columns = row.collect();
+                unsure = std::mem::take(&mut stated);
             } else {
                 let names = columns.iter().cloned().chain(std::iter::repeat(String::new()));
-                reader.found.push(reader.next.row(names.zip(row).collect()));
+                let mut row = reader.next.row(names.zip(row).collect());
+                row.unsure.clone_from(&unsure);
+                reader.found.push(row);
             }
             continue;
         }
         columns.clear();
-        if !line.contains(char::is_alphanumeric) {
+        if let Some(doubt) = Unsure::of(line) {
+            stated.extend((!stated.contains(&doubt)).then_some(doubt));
+        } else if !line.contains(char::is_alphanumeric) {
             reader.end_block();
         } else if level > 0 && line[level..].starts_with(' ') {
             reader.heading(level, plain(line[level..].trim_matches(['#', '*', '_', ' '])));

@@ -86,3 +86,18 @@ fn a_hidden_sheet_is_quoted_only_if_it_is_named() {
     assert_eq!(quoted("rope", text).unwrap().0, "Rope: 100");
     assert_eq!(quoted("rope in the draft", text).unwrap().0, "Rope: 90");
 }
+
+#[test]
+fn rows_of_an_unsure_table_are_quoted_with_the_doubt() {
+    let text = "[This table may be a part of a larger one.]\n\n| Boat | Fee |\n| --- | --- |\n| Tern | 12 |\n\n\
+                Pay in May.\n\n| Pier |\n| --- |\n| East |";
+    let said = statements(0, "a.md", None, text);
+    assert_eq!(
+        said.iter().map(Statement::quoted).collect::<Vec<_>>(),
+        [
+            "Boat: Tern, Fee: 12 (This table may be a part of a larger one.)",
+            "Pay in May.",
+            "Pier: East"
+        ]
+    );
+}

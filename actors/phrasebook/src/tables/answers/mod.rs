@@ -29,6 +29,8 @@ pub struct Finding {
     pub reads: Vec<Read>,
     /// The highest wins among tables.
     pub fit: i32,
+    /// Why the result must not be stated. Empty for rows that are only quoted.
+    pub unsure: Vec<String>,
 }
 
 /// The rows of the last answer, for "which ones?"
@@ -71,7 +73,21 @@ impl Finding {
             memo,
             reads: rows.read.iter().cloned().collect(),
             fit: selection.fit,
+            unsure: table.unsure.clone(),
         }
+    }
+
+    /// For an unsure table, the reason in place of the result. It keeps its fit, so that no table that fits less answers instead.
+    #[must_use]
+    pub fn or_withheld(mut self) -> Self {
+        if !self.unsure.is_empty() {
+            let doubts = escape_markdown(&self.unsure.join(" "));
+            self.text = format!(
+                "I computed nothing, because I may have misread the table. {doubts} Check it in the document."
+            );
+            self.memo = Memo::default();
+        }
+        self
     }
 
     /// With the figure for "half of that".
@@ -275,7 +291,11 @@ pub async fn listed(table: &Table<'_>, selection: &Selection, asked: &[usize], o
             )
         }
     };
-    let finding = Finding::new(table, selection, text, &found);
+    let mut finding = Finding::new(table, selection, text, &found);
+    // The first rows in some order are extremes.
+    if !order.contains("LIMIT") {
+        finding.unsure.clear();
+    }
     Ok(with_memo(finding, table, &places, asked, &found))
 }
 

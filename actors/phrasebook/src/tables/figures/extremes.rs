@@ -295,6 +295,7 @@ async fn by_row(mut question: Question<'_>, at: usize, is_max: bool) -> Attempt 
     asked.push(at);
     let mut finding = answers::listed(table, &question.selection, &asked, "").await?;
     finding.text += &format!("\n\nCompared: {compared}.");
+    finding.unsure.clone_from(&table.unsure);
     if found.value(0).is_null() {
         Err(Miss::Unfit)
     } else {

@@ -123,6 +123,9 @@ async fn attempt(ask: &Ask<'_>, found: &Found<'_, Recipe>, table: &Table<'_>, al
     let headline = recipe.answers.iter().find_map(|text| scope.part(text).ok());
     let headline = headline.ok_or(Miss::Unfit)?.said;
     let mut finding = answers::stated(scope.list, &scope.selection, headline, &rows).await?;
+    if recipe.of_list {
+        finding.unsure.extend_from_slice(&table.unsure);
+    }
     let amount = |figure| format!("{figure} {}", scope.unit().unit).trim().to_owned();
     finding.memo.amount = rows.value(0).as_number().map(amount);
     Ok(finding)

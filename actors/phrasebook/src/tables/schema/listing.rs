@@ -30,6 +30,8 @@ struct Listed {
     page: Option<u32>,
     columns: Vec<ListedColumn>,
     doubts: Vec<String>,
+    #[serde(default)]
+    unsure: Vec<String>,
     totals: Vec<Vec<Value>>,
 }
 
@@ -92,6 +94,8 @@ fn whole<'a>(parts: &[Listed], source: Arc<dyn Source + 'a>) -> Table<'a> {
     );
     let doubts: BTreeSet<&String> = parts.iter().flat_map(|part| &part.doubts).collect();
     table.notes = doubts.into_iter().cloned().collect();
+    let unsure: BTreeSet<&String> = parts.iter().flat_map(|part| &part.unsure).collect();
+    table.unsure = unsure.into_iter().cloned().collect();
     table.document.clone_from(&first.document_id);
     if parts.len() == 1 {
         table.totals.clone_from(&first.totals);

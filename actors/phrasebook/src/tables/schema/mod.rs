@@ -56,6 +56,8 @@ pub struct Table<'a> {
     pub is_alone: bool,
     /// What every answer says about how the cells were read.
     pub notes: Vec<String>,
+    /// Why no figure is computed from it: the doubts about its names or its extent, with their pages.
+    pub unsure: Vec<String>,
     /// The rows with totals that were left out, with a value for each column.
     pub totals: Vec<Vec<Value>>,
     /// The number of rows, after the survey.
@@ -161,6 +163,7 @@ impl<'a> Table<'a> {
             is_named: false,
             is_alone: false,
             notes,
+            unsure: Vec::new(),
             totals,
             rows: 0,
         }
