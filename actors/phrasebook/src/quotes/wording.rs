@@ -50,7 +50,7 @@ pub fn quoted(ask: &Ask<'_>, asked: &Question, all: &[Candidate], sources: &Sour
     ask.sentence.whole().clone_into(&mut memo.question);
     if let ([best], "") = (all, doubt) {
         let (said, mut amounts) = (&best.statement, values::amounts(&best.statement.text));
-        (memo.quote, memo.fields) = (Some(said.shortened()), said.fields.clone());
+        (memo.quote, memo.fields) = (Some(said.quoted()), said.fields.clone());
         let day = |is_past| choice::day(best, is_past, today);
         memo.date = day(asked.key("show") == "last").or(day(true));
         memo.amount = amounts.pop().filter(|_| amounts.is_empty()).map(|(value, unit)| {
@@ -66,7 +66,7 @@ pub fn quoted(ask: &Ask<'_>, asked: &Question, all: &[Candidate], sources: &Sour
     }
     for said in all.iter().take(LISTED_MAX).map(|one| &one.statement) {
         let ((name, read, file), number) = (&sources.all[said.source], said.source + 1);
-        let text = escape_markdown(&said.shortened());
+        let text = escape_markdown(&said.quoted());
         if let Some(found) = sources.passages.get(said.source) {
             let source = escape_markdown(&quoting::source(found, &said.headings));
             cited.entry(number).or_insert(format!("[{number}] {source}"));
