@@ -10,6 +10,7 @@
 //! - `blocks`: paragraphs, lists and tables, and their Markdown
 //! - `archive`: XML in archives; `comments`: comments of Office files
 //! - [`tables`]: cells, rows and totals; [`sql`]: the tables of a text as a database
+//! - [`rendering`]: a page of a PDF as a picture
 //! - [`frames`]: what was read, on its way between processes
 //! - here: the parts of a document, and the choice of the reader
 
@@ -29,6 +30,7 @@ mod opendocument;
 mod page;
 mod pdf;
 mod picture;
+pub mod rendering;
 mod rtf;
 pub mod seen;
 pub mod sql;

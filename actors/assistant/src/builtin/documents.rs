@@ -9,7 +9,7 @@ use troupe_reading::tables::unsure::Unsure;
 use troupe_runtime::Deadline;
 
 use super::server::{BuiltinServices, failed, failure, read, said, structured};
-use crate::documents::{DocumentError, DocumentsHandle, Search, SearchResult, quoting};
+use crate::documents::{CHECK_THE_PAGE, DocumentError, DocumentsHandle, Search, SearchResult, quoting};
 use crate::tools::results::{CONFIDENCE, SHORT_ANSWER};
 use crate::words::analysis;
 
@@ -158,7 +158,12 @@ fn in_words(passages: &[FoundPassage]) -> String {
         let source = quoting::source(found, found.passage.heading.as_slice());
         format!("[{number}] {source}\n{}", found.passage.text)
     };
-    let text = (1..).zip(passages).map(whole).collect::<Vec<_>>().join("\n\n");
+    let mut text = (1..).zip(passages).map(whole).collect::<Vec<_>>().join("\n\n");
+    let can_be_checked =
+        |found: &FoundPassage| found.passage.page.is_some() && Unsure::is_in(&found.passage.text);
+    if passages.iter().any(can_be_checked) {
+        text = format!("{}\n\n{CHECK_THE_PAGE}", text.trim_end());
+    }
     let has_rows = |text: &str| text.starts_with('|') || Unsure::is_in(text);
     match passages.iter().any(|found| has_rows(&found.passage.text)) {
         true => format!(

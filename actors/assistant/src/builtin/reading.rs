@@ -42,6 +42,7 @@ pub struct ReadResult {
 #[derive(Deserialize)]
 pub struct LookAtPicture {
     document: String,
+    page: Option<u32>,
 }
 
 pub async fn tables(
@@ -162,7 +163,13 @@ pub async fn picture(
     let seen = async {
         let id = documents.find(&arguments.document, principal).await?;
         documents
-            .picture(id, READ_CHARS_DEFAULT, principal, deadline)
+            .picture(
+                id,
+                arguments.page.unwrap_or(1),
+                READ_CHARS_DEFAULT,
+                principal,
+                deadline,
+            )
             .await
     };
     match seen.await {

@@ -9,7 +9,7 @@ use troupe_protocol::access::Principal;
 use troupe_protocol::document::{Attachment, DocumentId};
 use troupe_reading::sql::UnsureRows;
 use troupe_reading::tables::remarks;
-use troupe_reading::{Kind, ReadError};
+use troupe_reading::{Kind, Part, ReadError};
 use troupe_runtime::Deadline;
 use troupe_store::BlobId;
 
@@ -23,6 +23,9 @@ use troupe_chat::Picture;
 
 /// Longest wait for the text of a picture, which is of use without.
 const RECOGNISED_WITHIN: Duration = Duration::from_secs(20);
+/// What a language model reads beside a doubt about a table on a page.
+pub const CHECK_THE_PAGE: &str =
+    "Check an uncertain table of a PDF with look_at_picture and its `page`, or tell the user of the doubt.";
 
 /// Where reading begins.
 #[derive(Debug, Clone, Copy)]
@@ -88,21 +91,24 @@ impl DocumentsHandle {
         read.unwrap_or(Err(DocumentError::Unreadable(ReadError::Stopped)))
     }
 
-    /// A picture, with at most so many bytes of the text that was recognised in it.
+    /// A picture, with at most so many bytes of the text that was recognised in it; of a PDF, this page (from 1).
     ///
     /// # Errors
-    /// When the principal cannot see the document, or it is no picture.
+    /// When the principal cannot see the document, it is neither a picture nor a PDF, or the page cannot be drawn.
     pub async fn picture(
         &self,
         id: DocumentId,
+        page: u32,
         text_bytes_max: usize,
         principal: &Principal,
         deadline: Deadline,
     ) -> Result<Presented, DocumentError> {
         let entry = self.entry(id, principal).await?;
         let name = &entry.record.name;
-        if entry.record.kind() != Kind::Picture {
-            return Err(DocumentError::NothingToSee(name.clone()));
+        match entry.record.kind() {
+            Kind::Picture => {}
+            Kind::Pdf => return self.rendered(&entry, page, deadline).await,
+            _ => return Err(DocumentError::NothingToSee(name.clone())),
         }
         let file = self.shared.tools.files.get(&entry.record.file, deadline).await?;
         let picture = Picture::of(file).await;
@@ -122,6 +128,33 @@ impl DocumentsHandle {
             Err(DocumentError::NotReady(_)) => format!("Troupe has not read the image {name} yet."),
             _ => format!("Troupe recognised no text in the image {name}."),
         };
+        Ok(Presented { text, picture })
+    }
+
+    async fn rendered(
+        &self,
+        entry: &Entry,
+        page: u32,
+        deadline: Deadline,
+    ) -> Result<Presented, DocumentError> {
+        let (tools, name) = (&self.shared.tools, entry.record.name.clone());
+        let file = tools.files.path(&entry.record.file, deadline).await?;
+        let (mut pages, mut remarks, mut picture) = (0, String::new(), None);
+        for part in tools.parser_process.render(&file, page, deadline).await? {
+            match part {
+                Part::Pages(count) => pages = count,
+                Part::Remark(remark) => remarks.extend([" ", remark.as_str()]),
+                Part::Picture(png) => picture = Picture::of(png).await,
+                _ => {}
+            }
+        }
+        if page > pages {
+            return Err(DocumentError::NoPage { name, page, pages });
+        }
+        if picture.is_none() {
+            return Err(ReadError::Damaged(format!("page {page} cannot be drawn")).into());
+        }
+        let text = format!("{name}, page {page} of {pages}.{remarks}");
         Ok(Presented { text, picture })
     }
 
@@ -160,7 +193,7 @@ impl DocumentsHandle {
     ) -> Result<Presented, DocumentError> {
         let entry = self.entry(id, principal).await?;
         if entry.record.kind() == Kind::Picture {
-            return self.picture(id, bytes_max, principal, deadline).await;
+            return self.picture(id, 1, bytes_max, principal, deadline).await;
         }
         let tables = match entry.record.is_sheet() {
             true => {
@@ -265,6 +298,9 @@ fn excerpt(
         if !notes.contains(&doubt) {
             notes.push(doubt);
         }
+    }
+    if entry.record.kind() == Kind::Pdf && notes.len() > entry.record.notes().len() {
+        notes.push(CHECK_THE_PAGE.to_owned());
     }
     Ok(DocumentExcerpt {
         name,

@@ -7,16 +7,17 @@
 use std::fs::File;
 use std::io::{self, Read};
 use std::panic::{AssertUnwindSafe, catch_unwind};
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::process::Stdio;
 use std::time::Duration;
 
 use tokio::io::AsyncReadExt;
 use tokio::process::{Child, ChildStdout, Command};
-use tokio::sync::mpsc;
+use tokio::sync::{Semaphore, mpsc};
 
 use troupe_reading::frames::{Frame, HEAD_BYTES};
-use troupe_reading::{Kind, Part, ReadError};
+use troupe_reading::{Kind, Part, ReadError, rendering};
+use troupe_runtime::Deadline;
 
 /// The command of the program that reads a file; hidden from people.
 pub const COMMAND: &str = "read-document";
@@ -32,6 +33,39 @@ const WORK_SECONDS_MAX: u64 = 1_800;
 const STACK_BYTES: usize = 64 * 1024 * 1024;
 /// Parts that wait to be taken.
 const PARTS_WAITING_MAX: usize = 2;
+/// Timeout for the picture of a page, with the wait for its turn.
+const RENDERED_WITHIN: Duration = Duration::from_secs(30);
+/// Pages that are drawn at the same time, each within [`MEMORY_BYTES_MAX`].
+const RENDERINGS_MAX: usize = 2;
+/// What the command has in place of a kind for [`Job::Render`].
+const RENDER: &str = "render";
+
+/// What a reader does with its file.
+enum Job {
+    /// Reads a file of this kind, and of this encoding if one was declared.
+    Read(Kind, Option<String>),
+    /// Draws this page of a PDF.
+    Render(u32),
+}
+
+impl Job {
+    /// The argument of [`COMMAND`].
+    fn argument(&self) -> String {
+        match self {
+            Self::Read(kind, None) => kind.to_string(),
+            Self::Read(kind, Some(charset)) => format!("{kind};{charset}"),
+            Self::Render(page) => format!("{RENDER};{page}"),
+        }
+    }
+
+    fn of(argument: &str) -> Option<Self> {
+        Some(match argument.split_once(';') {
+            Some((RENDER, page)) => Self::Render(page.parse().ok()?),
+            Some((kind, charset)) => Self::Read(kind.parse().ok()?, Some(charset.to_owned())),
+            None => Self::Read(argument.parse().ok()?, None),
+        })
+    }
+}
 
 /// Where files are parsed. Cheap to clone.
 #[derive(Debug, Clone)]
@@ -55,19 +89,41 @@ impl DocumentParser {
     ///
     /// # Errors
     /// When the program cannot be started, or the file not opened.
-    pub fn read(
-        &self,
-        kind: Kind,
-        charset: Option<&str>,
-        file: &std::path::Path,
-    ) -> Result<Reading, ReadError> {
+    pub fn read(&self, kind: Kind, charset: Option<&str>, file: &Path) -> Result<Reading, ReadError> {
+        self.start(Job::Read(kind, charset.map(str::to_owned)), file)
+    }
+
+    /// The parts that [`rendering::render`] gives for a page of a PDF.
+    ///
+    /// # Errors
+    /// When the page cannot be drawn, or not in time.
+    pub async fn render(&self, file: &Path, page: u32, deadline: Deadline) -> Result<Vec<Part>, ReadError> {
+        static TURNS: Semaphore = Semaphore::const_new(RENDERINGS_MAX);
+        let rendered = async {
+            let _turn = TURNS.acquire().await;
+            let (mut reading, mut parts) = (self.start(Job::Render(page), file)?, Vec::new());
+            while let Some(part) = reading.next().await? {
+                parts.push(part);
+            }
+            Ok::<_, ReadError>(parts)
+        };
+        let deadline = deadline.earlier(Deadline::within(RENDERED_WITHIN));
+        match tokio::time::timeout_at(deadline.instant(), rendered).await {
+            Ok(parts) => parts,
+            Err(_) => Err(ReadError::TooMuch(format!(
+                "Troupe could not draw page {page} in time; use read_document to read its text"
+            ))),
+        }
+    }
+
+    fn start(&self, job: Job, file: &Path) -> Result<Reading, ReadError> {
         let unstarted = |error: io::Error| ReadError::NotBegun(error.to_string());
         let file = File::open(file).map_err(unstarted)?;
         match self {
             Self::Program(program) => {
                 let mut child = Command::new(program)
                     .arg(COMMAND)
-                    .arg(charset.map_or_else(|| kind.to_string(), |charset| format!("{kind};{charset}")))
+                    .arg(job.argument())
                     .env_clear()
                     .env(RESERVE.0, RESERVE.1)
                     .stdin(Stdio::from(file))
@@ -87,9 +143,8 @@ impl DocumentParser {
             }
             Self::Thread => {
                 let (parts, taken) = mpsc::channel(PARTS_WAITING_MAX);
-                let charset = charset.map(str::to_owned);
                 let work = move || {
-                    serve(kind, charset.as_deref(), file, |frame| {
+                    serve(&job, file, |frame| {
                         parts
                             .blocking_send(frame)
                             .map_err(|_| io::ErrorKind::BrokenPipe.into())
@@ -145,39 +200,30 @@ async fn frame_of(stdout: &mut ChildStdout) -> io::Result<Frame> {
     Frame::decode(&head, content)
 }
 
-/// Runs the command [`COMMAND`]: reads a file of this kind from standard input. A declared encoding may follow the kind
-/// after a semicolon. Returns whether the kind is known.
-pub fn serve_process(kind: &str) -> bool {
-    let (kind, charset) = kind
-        .split_once(';')
-        .map_or((kind, None), |(kind, charset)| (kind, Some(charset.to_owned())));
-    let Ok(kind) = kind.parse::<Kind>() else {
+/// Runs the command [`COMMAND`]: reads a file from standard input. The argument is `KIND`, `KIND;ENCODING` or `render;PAGE`.
+/// Returns whether the argument is valid.
+pub fn serve_process(argument: &str) -> bool {
+    let Some(job) = Job::of(argument) else {
         return false;
     };
     limit_process(MEMORY_BYTES_MAX, WORK_SECONDS_MAX);
     let work = move || {
         let mut stdout = io::stdout().lock();
-        serve(kind, charset.as_deref(), io::stdin().lock(), |frame| {
-            frame.write(&mut stdout)
-        });
+        serve(&job, io::stdin().lock(), |frame| frame.write(&mut stdout));
     };
     let reader = std::thread::Builder::new().stack_size(STACK_BYTES).spawn(work);
     reader.is_ok_and(|reader| reader.join().is_ok())
 }
 
-fn serve(
-    kind: Kind,
-    charset: Option<&str>,
-    mut file: impl Read,
-    mut give: impl FnMut(Frame) -> io::Result<()>,
-) {
+fn serve(job: &Job, mut file: impl Read, mut give: impl FnMut(Frame) -> io::Result<()>) {
     let mut bytes = Vec::new();
     let outcome = match file.read_to_end(&mut bytes) {
         Err(error) => Err(ReadError::Damaged(error.to_string())),
         Ok(_) => {
             let mut sink = |part| give(Frame::Part(part)).map_err(|_| ReadError::Stopped);
-            let read = catch_unwind(AssertUnwindSafe(|| {
-                troupe_reading::read(kind, charset, bytes, &mut sink)
+            let read = catch_unwind(AssertUnwindSafe(|| match job {
+                Job::Read(kind, charset) => troupe_reading::read(*kind, charset.as_deref(), bytes, &mut sink),
+                Job::Render(page) => rendering::render(bytes, *page, &mut sink),
             }));
             read.unwrap_or_else(|_| {
                 Err(ReadError::TooMuch(

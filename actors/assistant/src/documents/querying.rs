@@ -10,6 +10,7 @@ use troupe_protocol::access::Principal;
 use troupe_protocol::document::DocumentId;
 use troupe_protocol::text::shortened;
 
+use super::content::CHECK_THE_PAGE;
 use super::error::DocumentError;
 use super::handle::DocumentsHandle;
 use super::record::Stage;
@@ -297,7 +298,10 @@ impl DocumentsHandle {
         let sheets: Vec<Option<&str>> = sheets.map(|sheet| sheet.filter(|_| has_sheets)).collect();
         let bound = |(number, name): (usize, String)| {
             let table = &database.tables[number];
-            let notes = table.with_pages(&table.notes, |at| entry.page_at(at));
+            let mut notes = table.with_pages(&table.notes, |at| entry.page_at(at));
+            if entry.record.kind() == Kind::Pdf && !table.unsure.is_empty() {
+                notes.push(CHECK_THE_PAGE.to_owned());
+            }
             let source = TableSource {
                 table: name.clone(),
                 document_id: Some(entry.record.id),

@@ -111,8 +111,8 @@ fn for_reading() -> Vec<Value> {
         tool_of(
             "look_at_picture",
             "Look at an image",
-            "See an uploaded or attached image, and the text in it.",
-            json!({ "document": document }),
+            "See an uploaded or attached image and the text in it, or a page of a PDF.",
+            json!({ "document": document, "page": {"type": "integer", "minimum": 1} }),
             &["document"],
         ),
         tool_of(

@@ -4,6 +4,7 @@ use reqwest::Method;
 use serde_json::{Value, json};
 use troupe_tests::chromium::{Chromium, Site};
 use troupe_tests::cluster::SETTLED_WITHIN;
+use troupe_tests::files::pdf;
 use troupe_tests::{NodeOptions, eventually, parts};
 
 use super::script::{PIXEL, Script, Step, calls, follow_up, rows, texts};
@@ -246,6 +247,53 @@ async fn chats_with_the_same_words_keep_their_own_files() {
         results[0].contains("3333") && results[1].contains("Other documents have this name"),
         "{results:#?}"
     );
+}
+
+#[tokio::test]
+async fn model_learns_of_a_doubt_and_sees_the_page() {
+    let script = Script::start(200_000, 0).await;
+    let node = script.node().await;
+    let doubt = "This table may be a part of a larger one.";
+    let rows = "| Tern | 12 |\n".repeat(300);
+    let fees = format!("[{doubt}]\n\n| Boat | Fee |\n| --- | --- |\n{rows}| Albatross | 30 |\n");
+    crate::documents::read(&node.api, "fees.md", fees.into_bytes()).await;
+    let pages = ["The pier opens in May.", "The pier closes in October."].map(str::to_owned);
+    crate::documents::read(&node.api, "pier.pdf", pdf(&pages)).await;
+    script.then([
+        Step::Calls(vec![
+            (
+                "troupe__query_tables",
+                json!({ "sql": "SELECT sum(Fee) FROM fees" }),
+            ),
+            (
+                "troupe__search_documents",
+                json!({ "query": "Albatross", "limit": 1 }),
+            ),
+            (
+                "troupe__read_document",
+                json!({ "document": "fees.md", "offset": 3_000 }),
+            ),
+            (
+                "troupe__look_at_picture",
+                json!({ "document": "pier.pdf", "page": 3 }),
+            ),
+        ]),
+        calls(
+            "troupe__look_at_picture",
+            json!({ "document": "pier.pdf", "page": 2 }),
+        ),
+        Step::Says("It closes in October."),
+    ]);
+    node.ask("What do the boats pay, and until when?").await;
+    let request = script.last_request();
+    let results = texts(&request, "tool");
+    assert!(
+        results[..3].iter().all(|result| result.contains(doubt)),
+        "{results:#?}"
+    );
+    assert!(results[3].contains("has no page 3"), "{results:#?}");
+    assert!(results[4].contains("pier.pdf, page 2 of 2."), "{results:#?}");
+    assert!(has_picture(&request, "png"), "{results:#?}");
 }
 
 #[tokio::test]
