@@ -58,7 +58,7 @@ use troupe_protocol::cluster::{Address, EntityKind};
 use troupe_protocol::document::DocumentId;
 use troupe_protocol::time::Timestamp;
 
-pub use content::{DocumentExcerpt, Length, Start};
+pub use content::{CHECK_THE_PAGE, DocumentExcerpt, Length, Start};
 pub use error::DocumentError;
 pub use excerpt::Excerpt;
 pub use files::Carrier;
