@@ -110,6 +110,20 @@ pub struct Document {
     pub id: DocumentId,
     /// File name.
     pub name: String,
+    /// Path in the collection, such as `2024/report.pdf`; absent if the upload gave none.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(test, ts(optional))]
+    pub path: Option<String>,
+    /// Number of the version, from 1. An upload to the same path is the next version, and has its own ID.
+    #[serde(default = "first_version")]
+    pub version: u32,
+    /// ID of the present version; absent if this is the present version.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(test, ts(optional))]
+    pub replaced_by: Option<DocumentId>,
+    /// SHA-256 hash of the file, in hexadecimal.
+    #[serde(default)]
+    pub sha256: String,
     /// Media type, such as `application/pdf`.
     pub media_type: String,
     /// Size in bytes.
@@ -149,6 +163,10 @@ pub struct Document {
     pub problem: Option<Problem>,
 }
 
+fn first_version() -> u32 {
+    1
+}
+
 /// A passage of a document.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[cfg_attr(test, derive(ts_rs::TS), ts(export))]
@@ -180,7 +198,7 @@ pub struct FoundPassage {
     /// The passage.
     #[serde(flatten)]
     pub passage: Passage,
-    /// Name of the document.
+    /// Path of the document, or its name if it has no path.
     pub name: String,
     /// Relevance, from 0 to 1. Compare only results of the same search.
     pub score: f32,
@@ -253,9 +271,22 @@ pub struct Collection {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[cfg_attr(test, ts(optional))]
     pub user: Option<String>,
-    /// Whether all users can search the collection. Its owner adds and removes documents; administrators can do so,
-    /// too, while the collection is shared.
+    /// Whether all users can search the collection: `everyone` is among its readers or writers.
     pub shared: bool,
+    /// Who can search the collection: `everyone`, `user:NAME`, `group:NAME`, `key:NAME` or `role:ROLE`. Empty unless
+    /// the caller manages the collection.
+    #[serde(default)]
+    pub readers: Vec<String>,
+    /// Who can also add, replace and remove documents. Empty unless the caller manages the collection.
+    #[serde(default)]
+    pub writers: Vec<String>,
+    /// Whether the caller can add, replace and remove documents.
+    #[serde(default)]
+    pub may_write: bool,
+    /// Whether the caller can change the rights and remove the collection. Its owner can, and so can administrators
+    /// while it has a reader or writer.
+    #[serde(default)]
+    pub may_manage: bool,
     /// Number of documents.
     pub documents: u32,
 }
@@ -268,13 +299,38 @@ pub struct CollectionList {
     pub collections: Vec<Collection>,
 }
 
-/// Shares a collection or makes it private.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+/// Changes who can read and write a collection. A caller is `everyone`, `user:NAME`, `group:NAME`, `key:NAME` or
+/// `role:ROLE`, and has one right: a new right replaces the former one.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(deny_unknown_fields)]
 pub struct CollectionPatch {
-    /// Whether all users can search the collection.
-    pub shared: bool,
+    /// Whether all users can search the collection. The rights of other callers stay.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(test, ts(optional))]
+    pub shared: Option<bool>,
+    /// Callers who can search the collection from now on.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[cfg_attr(test, ts(as = "Option<Vec<String>>", optional))]
+    pub add_readers: Vec<String>,
+    /// Callers who can also add, replace and remove documents from now on.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[cfg_attr(test, ts(as = "Option<Vec<String>>", optional))]
+    pub add_writers: Vec<String>,
+    /// Callers who lose their right. The change fails if one of them has none.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[cfg_attr(test, ts(as = "Option<Vec<String>>", optional))]
+    pub remove: Vec<String>,
+}
+
+/// Options for the removal of a collection.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Deserialize, IntoParams)]
+#[serde(deny_unknown_fields)]
+#[into_params(parameter_in = Query)]
+pub struct RemoveCollectionQuery {
+    /// Whether to remove the documents, too. Otherwise, only an empty collection can be removed.
+    #[serde(default)]
+    pub with_documents: bool,
 }
 
 /// Name and collection of an uploaded file.
@@ -289,6 +345,9 @@ pub struct NewDocumentQuery {
     pub collection: Option<CollectionName>,
     /// Encoding of a text file, such as `cp850`. Default: the `charset` of the content type, or a guess.
     pub encoding: Option<String>,
+    /// Relative path in the collection, such as `2024/report.pdf`. The file replaces the document with this path as
+    /// its next version, unless the two are equal.
+    pub path: Option<String>,
 }
 
 /// A file that a client is about to upload.
