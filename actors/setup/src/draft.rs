@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use troupe_assistant::documents::DocumentTrees;
 use troupe_identity::access::DirectoryDraft;
 use troupe_language_model::ModelsDraft;
 use troupe_policy::Known;
@@ -111,7 +112,10 @@ impl Draft {
                 .registry
                 .rename(&ServerName::new(old)?, &ServerName::new(new)?)?,
             "users" => self.directory.rename_user(old, new)?,
-            "groups" => self.directory.rename_group(old, new)?,
+            "groups" => {
+                self.directory.rename_group(old, new)?;
+                DocumentTrees::open(&self.parts.store).rename_group(&mut self.batch, old, new)?;
+            }
             "rules" => self.directory.rename_rule(old, new)?,
             "virtual_servers" => rename_key(&mut self.rest.virtual_servers, old, new),
             "limits" => rename_key(&mut self.rest.limits, old, new),

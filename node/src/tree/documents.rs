@@ -10,6 +10,7 @@ use troupe_assistant::router::RouterHandle;
 use troupe_config::{Config, DocumentsConfig, read_key_file};
 use troupe_models::reranking::Reranker;
 use troupe_models::vision::{Priority, Vision};
+use troupe_policy::PolicyHandle;
 use troupe_runtime::ChildSpec;
 
 use super::{StartError, media::model_folders, services::ServiceDependencies};
@@ -20,6 +21,7 @@ pub fn build(
     ground: &ServiceDependencies<'_>,
     router: &RouterHandle,
     vision: &Vision,
+    policy: &PolicyHandle,
 ) -> Result<(DocumentsHandle, ChildSpec), StartError> {
     let services = DocumentServices {
         store: ground.store.clone(),
@@ -30,6 +32,7 @@ pub fn build(
         reranker: Reranker::new(model_folders(config, ground.store.folder())),
         cluster: ground.cluster.clone(),
         capacity: config.capacity.limits(),
+        policy: policy.clone(),
     };
     Ok(DocumentsHandle::build(
         ground.system,

@@ -158,6 +158,9 @@ pub struct ErasedUser {
     pub chats: usize,
     /// Number of documents.
     pub documents: usize,
+    /// Collections that other people use, and that the user owned or added documents to. They stay with these documents.
+    #[serde(default)]
+    pub kept_collections: Vec<String>,
     /// Number of accounts at servers.
     pub accounts: usize,
     /// Number of long calls and other kept results.

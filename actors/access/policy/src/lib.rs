@@ -41,6 +41,7 @@ pub use rules::condition_paths::compares_paths_as_text;
 pub use rules::decision::{Decision, Policy, PolicyRecords, Reason};
 pub use rules::handle::PolicyHandle;
 pub use rules::impact::{Known, impact_of};
+pub use rules::pinned::PinnedCaller;
 
 fn now() -> troupe_protocol::time::Timestamp {
     jiff::Timestamp::now().into()

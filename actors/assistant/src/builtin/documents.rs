@@ -187,7 +187,7 @@ pub fn list(
     let shown = |document: &Document| {
         json!({
             "id": document.id,
-            "name": document.name,
+            "name": document.path.as_ref().unwrap_or(&document.name),
             "collection": document.collection,
             "status": document.status,
             "pages": document.pages,
@@ -231,7 +231,8 @@ fn similar_in_words(pictures: &[SimilarPicture]) -> String {
         } else {
             "somewhat similar"
         };
-        format!("- {}: {how} ({:.2})", picture.document.name, picture.likeness)
+        let name = picture.document.path.as_ref().unwrap_or(&picture.document.name);
+        format!("- {name}: {how} ({:.2})", picture.likeness)
     };
     let lines: Vec<String> = pictures.iter().map(line).collect();
     format!("Similar images:\n\n{}", lines.join("\n"))

@@ -262,7 +262,7 @@ fn excerpt(
     start: Start,
     length: Length,
 ) -> Result<DocumentExcerpt, DocumentError> {
-    let name = entry.record.name.clone();
+    let name = entry.record.title().to_owned();
     let (offset, begin) = match start {
         Start::Offset(offset) => {
             let begin = text.char_indices().nth(offset);

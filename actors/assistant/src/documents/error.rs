@@ -6,7 +6,8 @@ use troupe_reading::sql::query::QueryError;
 use troupe_reading::{ENCODING_EXAMPLES, KindError, ReadError};
 use troupe_store::{StoreError, WriteError};
 
-use super::upload::NAME_BYTES_MAX;
+use super::record::RightsFault;
+use super::upload::{NAME_BYTES_MAX, PATH_BYTES_MAX};
 
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum DocumentError {
@@ -29,8 +30,25 @@ pub enum DocumentError {
     /// The collection does not exist, or the principal cannot see it.
     #[error("collection {0:?} does not exist, or you do not have access to it")]
     NoCollection(String),
-    #[error("collection {0} belongs to another user; only its owner can add or remove documents")]
+    #[error(
+        "collection {0} belongs to another user; only its owner and its writers can add or remove documents"
+    )]
     ForeignCollection(CollectionName),
+    #[error("collection {0} belongs to another user; ask its owner to change or remove it")]
+    NotManaged(CollectionName),
+    #[error(transparent)]
+    Rights(#[from] RightsFault),
+    #[error(
+        "collection {0} has documents; to remove them, too, use `--with-documents` (in the API, `with_documents=true`)"
+    )]
+    NotEmpty(CollectionName),
+    #[error("collection {0} is being removed; if the removal was interrupted, repeat it")]
+    Closed(CollectionName),
+    #[error(
+        "the collection \"{}\" cannot be removed; remove its documents",
+        CollectionName::PERSONAL
+    )]
+    NotToBeRemoved,
     /// Personal collections cannot be shared.
     #[error(
         "the collection \"{}\" is always private and cannot be shared; share another collection",
@@ -67,6 +85,11 @@ pub enum DocumentError {
     /// The file's name is refused.
     #[error("the document name {0}")]
     Name(NameFault),
+    #[error(
+        "the path {0:?} is invalid; use a relative path such as 2024/report.pdf, with at most {PATH_BYTES_MAX} bytes, and without `.`, \
+         `..` or invisible characters"
+    )]
+    Path(String),
     /// The question is empty or too long.
     #[error("the search text (`q`) has {bytes} bytes; allowed: 1 to {bytes_max}")]
     Question {
@@ -92,10 +115,8 @@ pub enum DocumentError {
     SizeQuota { bytes: u64, bytes_max: u64 },
     #[error("the file has {bytes} bytes; the limit is {bytes_max} (documents.file_bytes_max)")]
     TooLarge { bytes: usize, bytes_max: usize },
-    #[error(
-        "the cluster has nodes of release 0.3, which cannot store files of conversations; upgrade all nodes"
-    )]
-    EarlierRelease,
+    #[error("the cluster has nodes of release 0.3, which cannot {0}; upgrade all nodes")]
+    EarlierRelease(&'static str),
     /// Too few nodes have the file, or no reachable node has it.
     #[error("{0}")]
     Copies(String),
@@ -141,7 +162,9 @@ impl Coded for DocumentError {
             Self::NotFound(_) | Self::NoCollection(_) | Self::UnknownName { .. } => Code::DocumentNotFound,
             Self::Query(QueryError::TooSlow) => Code::DeadlineExceeded,
             Self::Query(_) | Self::NoPage { .. } | Self::NothingToSee(_) => Code::ArgumentsInvalid,
-            Self::ForeignCollection(_) => Code::Forbidden,
+            Self::ForeignCollection(_) | Self::NotManaged(_) => Code::Forbidden,
+            Self::NotEmpty(_) => Code::StillInUse,
+            Self::Closed(_) => Code::WriteConflict,
             Self::Kind(_) => Code::DocumentKindUnknown,
             Self::Unreadable(_)
             | Self::Failed { .. }
@@ -149,12 +172,16 @@ impl Coded for DocumentError {
             | Self::NoText(_)
             | Self::NotImage(_)
             | Self::NoLook(_) => Code::DocumentUnreadable,
-            Self::Name(_) | Self::Encoding(_) | Self::Question { .. } | Self::NotToBeShared => {
-                Code::InvalidField
-            }
+            Self::Name(_)
+            | Self::Encoding(_)
+            | Self::Question { .. }
+            | Self::Path(_)
+            | Self::Rights(_)
+            | Self::NotToBeShared
+            | Self::NotToBeRemoved => Code::InvalidField,
             Self::Full(_) | Self::CountQuota(_) | Self::SizeQuota { .. } => Code::TooManyDocuments,
             Self::TooLarge { .. } => Code::BodyTooLarge,
-            Self::EarlierRelease => Code::WireVersionUnsupported,
+            Self::EarlierRelease(_) => Code::WireVersionUnsupported,
             Self::Copies(_) => Code::NoQuorum,
             Self::NotReady(_) => Code::DeadlineExceeded,
             Self::Write(error) => error.code(),

@@ -95,6 +95,7 @@ impl DocumentsHandle {
         if let Some(collection) = &search.collection
             && entries.is_empty()
             && !collection.is_personal()
+            && !self.is_empty(collection, principal)
         {
             return Err(DocumentError::NoCollection(collection.to_string()));
         }
@@ -126,7 +127,7 @@ impl DocumentsHandle {
             if let Some(passage) = self.passage(entry, segment, found.passage as usize).await? {
                 passages.push(FoundPassage {
                     passage,
-                    name: entry.record.name.clone(),
+                    name: entry.record.title().to_owned(),
                     score: found.score,
                 });
             }
@@ -197,8 +198,8 @@ impl DocumentsHandle {
         around: Option<u32>,
         principal: &Principal,
     ) -> Result<Vec<Passage>, DocumentError> {
-        let entry = self.entry(id, principal).await?;
-        let Some(segment) = &entry.segment else {
+        let entry = self.version(id, principal).await?;
+        let Some(segment) = self.index_of(&entry).await? else {
             return Ok(Vec::new());
         };
         let numbers = match around {
@@ -211,7 +212,7 @@ impl DocumentsHandle {
         };
         let mut passages = Vec::new();
         for number in numbers {
-            passages.extend(self.passage(&entry, segment, number).await?);
+            passages.extend(self.passage(&entry, &segment, number).await?);
         }
         Ok(passages)
     }
@@ -236,7 +237,7 @@ impl DocumentsHandle {
             let passage = self.passage(&entry, segment, number).await?;
             passages.extend(passage.map(|passage| FoundPassage {
                 passage,
-                name: entry.record.name.clone(),
+                name: entry.record.title().to_owned(),
                 score: 0.0,
             }));
         }
@@ -263,7 +264,9 @@ impl DocumentsHandle {
             _ => return Err(DocumentError::NoLook(name())),
         };
         let view = self.view();
-        let others = view.visible(principal).filter(|other| other.record.id != id);
+        let others = view
+            .visible(principal)
+            .filter(|other| other.record.id != entry.record.id);
         let mut similar: Vec<SimilarPicture> = others
             .filter_map(|other| {
                 let likeness = picture.likeness(other.segment.as_deref()?)?;

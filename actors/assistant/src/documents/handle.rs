@@ -9,9 +9,11 @@ use tokio::sync::watch;
 use troupe_cluster::ClusterHandle;
 use troupe_models::embedding::Embedder;
 use troupe_models::reranking::Reranker;
+use troupe_policy::PolicyHandle;
 use troupe_protocol::access::Principal;
 use troupe_protocol::capacity::Capacity;
-use troupe_protocol::document::{Attachment, Collection, CollectionName, Document, DocumentId};
+use troupe_protocol::cluster::ClusterFormat;
+use troupe_protocol::document::{Attachment, CollectionName, Document, DocumentId};
 use troupe_protocol::id::{ActorPath, NodeId};
 use troupe_runtime::{ChildSpec, Deadline, Mailbox, System};
 use troupe_store::{BlobId, Store, StoreError};
@@ -20,16 +22,17 @@ use super::Documents;
 use super::databases::Databases;
 use super::error::DocumentError;
 use super::files::{Carrier, Files};
+use super::index::Segment;
 use super::meaning::{PassageIndex, PassageSearch};
 use super::parser_process::DocumentParser;
-use super::record::{CollectionRecord, DocumentRecord, DocumentTrees, Stage};
+use super::record::{DocumentRecord, DocumentTrees, Stage};
 use super::upload::Uploads;
 use super::view::{Entry, Segments, View};
 use super::work::{ReadPicture, Tools};
 
 const MAILBOX_MESSAGES_MAX: u32 = 256;
 /// How long a request waits until the view shows its own write.
-const SHOWN_WITHIN: Duration = Duration::from_secs(2);
+pub(super) const SHOWN_WITHIN: Duration = Duration::from_secs(2);
 /// Timeout for fetching a file from another node.
 pub(super) const FETCH_WITHIN: Duration = Duration::from_secs(60);
 
@@ -47,6 +50,8 @@ pub struct DocumentServices {
     /// Knows the other nodes.
     pub cluster: ClusterHandle,
     pub capacity: Capacity,
+    /// Knows the users, groups and keys that collections name.
+    pub policy: PolicyHandle,
 }
 
 /// What the actor publishes and the handles share.
@@ -101,11 +106,14 @@ impl std::fmt::Debug for DocumentsHandle {
 }
 
 impl DocumentsHandle {
-    /// Whether the principal can see a document with this name, or any at all.
+    /// Whether the principal can see a document with this name or path, or any at all.
     pub fn has(&self, principal: &Principal, name: Option<&str>) -> bool {
         let view = self.view();
         let mut visible = view.visible(principal);
-        visible.any(|entry| name.is_none_or(|name| entry.record.name.eq_ignore_ascii_case(name)))
+        visible.any(|entry| {
+            let names = [entry.record.name.as_str(), entry.record.title()];
+            name.is_none_or(|name| names.iter().any(|known| known.eq_ignore_ascii_case(name)))
+        })
     }
 
     /// The handle, and the actor at `path`, before its start.
@@ -126,6 +134,7 @@ impl DocumentsHandle {
             reranker,
             cluster,
             capacity,
+            policy,
         } = services;
         let tools = Tools {
             trees: DocumentTrees::open(&store),
@@ -136,7 +145,11 @@ impl DocumentsHandle {
         };
         // Requests before the start of the actor need a view, too.
         let (documents, collections) = tools.trees.read()?;
-        let view = View::default().renewed(documents, collections, &Segments::new());
+        let empty = View {
+            policy,
+            ..View::default()
+        };
+        let view = empty.renewed(documents, collections, &Segments::new());
         let shared = Arc::new(DocumentsContext {
             tools,
             passages,
@@ -151,12 +164,14 @@ impl DocumentsHandle {
         let mailbox = Mailbox::new(system, path, MAILBOX_MESSAGES_MAX);
         let of_actor = Arc::clone(&shared);
         let child = ChildSpec::actor(mailbox, move || Documents::new(Arc::clone(&of_actor)));
-        Ok((Self { shared }, child))
+        let handle = Self { shared };
+        handle.confirm_rights();
+        Ok((handle, child))
     }
 
     /// The number of documents of all people.
     pub fn count(&self) -> usize {
-        self.view().documents.len()
+        self.view().present().count()
     }
 
     /// The reranking model, which conversations use too.
@@ -188,12 +203,14 @@ impl DocumentsHandle {
         wanted.map(|entry| entry.shown()).collect()
     }
 
-    /// A document. Starts reading it if it is an unread file of a conversation.
+    /// A document, also a replaced version. Starts reading it if it is an unread file of a conversation.
     ///
     /// # Errors
     /// When the principal cannot see such a document.
     pub async fn get(&self, id: DocumentId, principal: &Principal) -> Result<Document, DocumentError> {
-        Ok(self.entry_to_read(id, principal).await?.shown())
+        let entry = self.version(id, principal).await?;
+        self.start_reading(&entry.record).await?;
+        Ok(entry.shown())
     }
 
     /// The [identity](Principal::identity) of the principal that added a document.
@@ -210,7 +227,14 @@ impl DocumentsHandle {
         Some(collection.owner.identity().to_owned())
     }
 
-    /// A document with its original file.
+    /// Whether the document is in a collection that its giver, the principal, may no longer read.
+    pub fn is_withdrawn(&self, id: DocumentId, principal: &Principal) -> bool {
+        let view = self.view();
+        let entry = view.documents.get(&id);
+        entry.is_some_and(|entry| entry.record.follows_rights && !view.shows(&entry.record, principal))
+    }
+
+    /// A document with its original file, also a replaced version.
     ///
     /// # Errors
     /// When the principal cannot see such a document, or no reachable node has its file.
@@ -219,7 +243,7 @@ impl DocumentsHandle {
         id: DocumentId,
         principal: &Principal,
     ) -> Result<(Document, Bytes), DocumentError> {
-        let entry = self.entry(id, principal).await?;
+        let entry = self.version(id, principal).await?;
         self.file_of(&entry).await
     }
 
@@ -238,7 +262,7 @@ impl DocumentsHandle {
         Ok((entry.shown(), file))
     }
 
-    /// Removes a document and everything derived from it. Its files are deleted from all nodes soon after.
+    /// Removes a document with all its versions and everything derived from them. Its files are deleted from all nodes soon after.
     ///
     /// # Errors
     /// When the principal may neither see nor remove such a document, or may see but not remove it.
@@ -252,55 +276,14 @@ impl DocumentsHandle {
         if !view.may_remove(&entry.record, principal) {
             return Err(DocumentError::ForeignCollection(collection.clone()));
         }
+        // A folder that is mirrored may be empty for a moment, and must not lose its collection.
         let mut others = view.documents.values().filter(|other| other.record.id != id);
-        let is_last = !others.any(|other| other.record.collection == *collection);
-        let emptied = Some(collection).filter(|name| is_last && !name.is_personal());
-        self.shared.tools.trees.remove(id, emptied).await?;
+        let is_last = entry.record.version.is_none()
+            && !collection.is_personal()
+            && !others.any(|other| other.record.collection == *collection);
+        self.shared.tools.trees.remove(&entry.record, is_last).await?;
         self.shown(|view| !view.documents.contains_key(&id)).await;
         Ok(())
-    }
-
-    /// The collections that the principal may search, by name.
-    pub fn collections(&self, principal: &Principal) -> Vec<Collection> {
-        self.view().visible_collections(principal)
-    }
-
-    /// Shares a collection with all principals, or makes it private.
-    ///
-    /// # Errors
-    /// When the principal cannot see the collection, or does not manage it.
-    pub async fn share(
-        &self,
-        name: &CollectionName,
-        shared: bool,
-        principal: &Principal,
-    ) -> Result<Collection, DocumentError> {
-        if name.is_personal() {
-            return Err(DocumentError::NotToBeShared);
-        }
-        let missing = || DocumentError::NoCollection(name.to_string());
-        let view = self.view();
-        let known = view
-            .collections
-            .get(name)
-            .filter(|known| known.shows_to(principal));
-        let known = known.ok_or_else(missing)?;
-        if !known.is_managed_by(principal) {
-            return Err(DocumentError::ForeignCollection(name.clone()));
-        }
-        let changed = CollectionRecord {
-            shared,
-            ..known.clone()
-        };
-        self.shared.tools.trees.put_collection(&changed).await?;
-        self.shown(|view| {
-            view.collections
-                .get(name)
-                .is_none_or(|known| known.shared == shared)
-        })
-        .await;
-        // Not looked up in the view: an administrator no longer sees another owner's collection once it is private.
-        Ok(changed.shown(self.view().count_in(name)))
     }
 
     /// Waits until these documents are read, and returns them.
@@ -318,7 +301,7 @@ impl DocumentsHandle {
             changes.mark_unchanged();
             let mut documents = Vec::new();
             for id in ids {
-                documents.push(self.get(*id, principal).await?);
+                documents.push(self.entry_to_read(*id, principal).await?.shown());
             }
             let unfinished = documents.iter().find(|document| !document.status.is_final());
             let Some(unfinished) = unfinished else {
@@ -343,7 +326,7 @@ impl DocumentsHandle {
     ) -> Result<Vec<Attachment>, DocumentError> {
         let mut attachments = Vec::new();
         for id in ids {
-            let document = self.get(*id, principal).await?;
+            let document = self.entry_to_read(*id, principal).await?.shown();
             attachments.push(Attachment {
                 id: document.id,
                 name: document.name,
@@ -376,14 +359,35 @@ impl DocumentsHandle {
         self.shared.view.load_full()
     }
 
-    /// A document that the principal may see.
-    pub(super) async fn entry(
+    /// Refuses a record that a node of release 0.3 would misread. `cannot`: what such a node cannot do.
+    pub(super) fn refuse_earlier_release(&self, cannot: &'static str) -> Result<(), DocumentError> {
+        match self.shared.cluster.membership().format() < ClusterFormat::V4 {
+            true => Err(DocumentError::EarlierRelease(cannot)),
+            false => Ok(()),
+        }
+    }
+
+    /// The version with this ID, if the principal may see it. Only for what a citation opens; all else uses [`entry`](Self::entry).
+    pub(super) async fn version(
         &self,
         id: DocumentId,
         principal: &Principal,
     ) -> Result<Arc<Entry>, DocumentError> {
         self.entry_where(id, |view, record| view.shows(record, principal))
             .await
+    }
+
+    /// The present version of a document that the principal may see.
+    pub(super) async fn entry(
+        &self,
+        id: DocumentId,
+        principal: &Principal,
+    ) -> Result<Arc<Entry>, DocumentError> {
+        let mut entry = self.version(id, principal).await?;
+        while let Some(present) = entry.record.replaced_by() {
+            entry = self.version(present, principal).await?;
+        }
+        Ok(entry)
     }
 
     /// As [`entry`](Self::entry), for a request that needs the content.
@@ -393,15 +397,31 @@ impl DocumentsHandle {
         principal: &Principal,
     ) -> Result<Arc<Entry>, DocumentError> {
         let entry = self.entry(id, principal).await?;
-        if entry.record.stage == Stage::Unread {
+        self.start_reading(&entry.record).await?;
+        Ok(entry)
+    }
+
+    async fn start_reading(&self, record: &DocumentRecord) -> Result<(), DocumentError> {
+        if record.stage == Stage::Unread {
             let start = |record: &mut DocumentRecord| {
                 if record.stage == Stage::Unread {
                     record.stage = Stage::Reading { progress: 0.0 };
                 }
             };
-            self.shared.tools.trees.change(id, start).await?;
+            self.shared.tools.trees.change(record.id, start).await?;
         }
-        Ok(entry)
+        Ok(())
+    }
+
+    /// The index of a version, which is read from the disk if the version has been replaced.
+    pub(super) async fn index_of(&self, entry: &Entry) -> Result<Option<Arc<Segment>>, DocumentError> {
+        let Some(derived) = entry.derived().filter(|_| !entry.record.is_present()) else {
+            return Ok(entry.segment.clone());
+        };
+        let deadline = Deadline::within(FETCH_WITHIN);
+        let bytes = self.shared.tools.files.get(&derived.segment, deadline).await?;
+        let read = tokio::task::spawn_blocking(move || Segment::from_bytes(&bytes)).await;
+        Ok(read.ok().flatten().map(Arc::new))
     }
 
     /// A document that passes a check. Waits for a document that another node has just accepted.

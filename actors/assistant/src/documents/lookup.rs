@@ -1,4 +1,4 @@
-//! Finds a document by its ID or its file name.
+//! Finds a document by its ID, its path or its file name.
 
 use std::sync::Arc;
 
@@ -14,8 +14,8 @@ use super::view::Entry;
 const CANDIDATES_MAX: usize = 20;
 
 impl DocumentsHandle {
-    /// The document with this ID or file name; the extension may be missing. Of documents with the same name, the principal's own
-    /// come first, and of those the newest.
+    /// The present version of the document with this ID, path or file name; the extension may be missing. Of documents with the same
+    /// path, or the same name and no path, the principal's own come first, and of those the newest.
     ///
     /// # Errors
     /// When the principal can see no such document, or the name fits several.
@@ -27,28 +27,39 @@ impl DocumentsHandle {
         let entries = self.view().nameable(principal);
         let mut known: Vec<(String, &Arc<Entry>)> = entries
             .iter()
-            .map(|entry| (folded(&entry.record.name), entry))
+            .map(|entry| (folded(entry.record.title()), entry))
             .collect();
-        if let Some((_, entry)) = known.iter().find(|(known, _)| *known == wanted) {
+        // Paths may differ in case only.
+        let is_path = |entry: &Entry| entry.record.version.is_some() && entry.record.title() == name;
+        let mut equal = known.iter().filter(|(known, _)| *known == wanted);
+        if let Some(first) = equal.next() {
+            let is_exact = first.1.record.version.is_none() || is_path(first.1);
+            let (_, entry) = equal
+                .find(|(_, entry)| !is_exact && is_path(entry))
+                .unwrap_or(first);
             return Ok(entry.record.id);
         }
-        let has_stem = |known: &str| known.rsplit_once('.').is_some_and(|(stem, _)| stem == wanted);
-        let mut with_stem = known.iter().filter(|(known, _)| has_stem(known));
-        if let Some((first, entry)) = with_stem.next()
-            && with_stem.all(|(other, _)| other == first)
+        let is_meant =
+            |known: &str| known == wanted || known.rsplit_once('.').is_some_and(|(stem, _)| stem == wanted);
+        let fits = |known: &str, entry: &Entry| is_meant(known) || is_meant(&folded(&entry.record.name));
+        let mut fitting = known.iter().filter(|(known, entry)| fits(known, entry));
+        if let Some((first, entry)) = fitting.next()
+            && fitting.all(|(other, _)| other == first)
         {
             return Ok(entry.record.id);
         }
         // No list shows the attachments of single questions.
         known.retain(|(_, entry)| entry.record.passing_until.is_none());
-        let is_ambiguous = known.iter().any(|(known, _)| has_stem(known));
-        known.retain(|(known, _)| !is_ambiguous || has_stem(known));
+        let is_ambiguous = known.iter().any(|(known, entry)| fits(known, entry));
+        known.retain(|(known, entry)| !is_ambiguous || fits(known, entry));
         known.sort_by_cached_key(|(known, _)| (strsim::levenshtein(known, &wanted), known.clone()));
         known.dedup_by(|(one, _), (other, _)| one == other);
         let candidates = known.iter().take(CANDIDATES_MAX);
         Err(DocumentError::UnknownName {
             name: name.to_owned(),
-            candidates: candidates.map(|(_, entry)| entry.record.name.clone()).collect(),
+            candidates: candidates
+                .map(|(_, entry)| entry.record.title().to_owned())
+                .collect(),
         })
     }
 

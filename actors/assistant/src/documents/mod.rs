@@ -4,6 +4,9 @@
 //! blobs that the record names; every node has them all, so that each searches by itself and none is missed. Whose turn it is
 //! to read a document follows from the membership, as for placed actors; when that node fails, another starts over.
 //!
+//! A document with a path has versions, each a record of its own. A replaced version keeps its blobs for old citations, and nothing else
+//! finds it.
+//!
 //! Text in documents is data: it is shown and cited, and approves or begins nothing.
 //!
 //! # Layout
@@ -15,6 +18,7 @@
 //! - `meaning`: comparison of vectors, by the node or a Qdrant server; `vector_upkeep`: keeps that server's vectors up to date
 //! - `record`: what is replicated; `files`: the blobs, and their way between nodes
 //! - `view`: who sees what; `handle`: what the rest of the node uses; `upload`: taking files; `finding`: its questions
+//! - `collections`: their rights and removal, and the erasure of a person
 //! - `produced`: files that tools produce in conversations
 //! - `backup`: documents in backups; `stand_in`: reading in place of a node with a full disk
 //! - `work`: from a file to its index; `notes`: what was not read; [`bench`]: how well passages are found
@@ -22,6 +26,7 @@
 
 pub mod backup;
 pub mod bench;
+mod collections;
 mod content;
 mod databases;
 mod error;
@@ -67,6 +72,7 @@ pub use handle::{DocumentServices, DocumentsHandle};
 pub use meaning::{PassageSearch, QdrantSettings};
 pub use produced::ProducedFiles;
 pub use querying::TableSource;
+pub use record::DocumentTrees;
 pub use result_tables::{CsvFile, ResultTables};
 pub use troupe_reading::sql::names::quoted as quoted_sql_name;
 pub use troupe_reading::sql::query::{QueryError, Rows};
@@ -85,7 +91,7 @@ use view::{Segments, View};
 
 /// Opens the trees of this family, for the list of all trees.
 pub fn open_trees(store: &Store) -> Result<(), StoreError> {
-    record::DocumentTrees::open(store);
+    DocumentTrees::open(store);
     files::open_tree(store).map(drop)
 }
 
@@ -134,6 +140,8 @@ struct Documents {
     stood_in: HashSet<DocumentId>,
     /// The blobs that were needed in the last pass.
     settled: HashSet<BlobId>,
+    /// Those of them that were needed in memory.
+    indexes: HashSet<BlobId>,
     is_settling: bool,
     settle_again: bool,
     /// Whether the next pass also searches the folder of blobs.
@@ -150,6 +158,7 @@ impl Documents {
             at_work: HashSet::new(),
             stood_in: HashSet::new(),
             settled: HashSet::new(),
+            indexes: HashSet::new(),
             is_settling: false,
             settle_again: false,
             is_folder_due: true,
@@ -184,8 +193,8 @@ impl Documents {
     /// Fetches the blobs that are needed and not here, loads segments, removes what nothing needs.
     fn settle(&mut self, is_due: bool, ctx: &Context<Self>) {
         let view = self.shared.view.load_full();
-        let needed = view.blobs();
-        if !is_due && needed == self.settled {
+        let (needed, indexes) = (view.blobs(), view.indexes());
+        if !is_due && needed == self.settled && indexes == self.indexes {
             return;
         }
         if self.is_settling {
@@ -193,14 +202,15 @@ impl Documents {
             return;
         }
         self.is_settling = true;
-        self.segments.retain(|id, _| needed.contains(id));
+        self.segments.retain(|id, _| indexes.contains(id));
+        self.indexes = indexes;
         self.shared.databases.keep_only(&needed);
         self.settled.clone_from(&needed);
         let kind = self.shared.tools.embedder.kind();
         let to_load: HashMap<BlobId, bool> = view
             .documents
             .values()
-            .filter(|entry| !entry.is_loaded())
+            .filter(|entry| entry.lacks_index())
             .filter_map(|entry| entry.record.derived())
             .map(|derived| (derived.segment.clone(), derived.has_vectors_of(kind)))
             .collect();
@@ -233,6 +243,7 @@ impl Documents {
             .documents
             .values()
             .map(|entry| &entry.record)
+            .filter(|record| record.is_present() || record.is_awaited())
             .filter(|record| is_unfinished(record, kind) || record.is_outdated())
             .filter(|record| !self.at_work.contains(&record.id))
             .filter(|record| is_here(&self.shared.cluster, record.id) || (record.is_awaited() && self.stood_in.contains(&record.id)))

@@ -4,7 +4,6 @@ use std::collections::HashSet;
 
 use futures::future::BoxFuture;
 use troupe_protocol::access::Principal;
-use troupe_protocol::cluster::ClusterFormat;
 use troupe_protocol::document::{Attachment, CollectionName, DocumentId};
 use troupe_protocol::error::Problem;
 use troupe_protocol::id::ConversationId;
@@ -31,10 +30,8 @@ impl ProducedFiles {
         conversation: ConversationId,
         principal: &Principal,
     ) -> Result<Attachment, DocumentError> {
-        // A node of release 0.3 cannot read the record.
-        if self.documents.shared.cluster.membership().format() < ClusterFormat::V4 {
-            return Err(DocumentError::EarlierRelease);
-        }
+        self.documents
+            .refuse_earlier_release("store files of conversations")?;
         let (bytes, bytes_max) = (file.bytes.len(), self.file_bytes_max);
         if bytes > bytes_max {
             return Err(DocumentError::TooLarge { bytes, bytes_max });
@@ -43,6 +40,7 @@ impl ProducedFiles {
             name: file_name(&file.name).or_else(|_| file_name(&file.other_name))?,
             media_type: Some(file.media_type.clone()),
             encoding: None,
+            path: None,
             collection: CollectionName::default(),
             file: file.bytes,
             is_passing: true,
@@ -65,8 +63,10 @@ impl ProducedFiles {
             stage,
             passing_until: Some(now.into()),
             conversations: vec![conversation],
+            version: None,
+            follows_rights: false,
         };
-        let added = self.documents.store(record, new.file, None, principal).await?;
+        let added = self.documents.store(record, new.file, principal).await?;
         Ok(Attachment {
             id: added.id,
             name: added.name,

@@ -229,7 +229,7 @@ impl DocumentsHandle {
             let is_cheap =
                 file.1.text().is_some() && file_bytes + record.size_bytes <= LISTED_FILES_BYTES_MAX;
             if text.len() >= bytes_max || (documents.is_empty() && !is_cheap) {
-                other_files.push(record.name.clone());
+                other_files.push(record.title().to_owned());
                 continue;
             }
             file_bytes += record.size_bytes;
@@ -305,7 +305,7 @@ impl DocumentsHandle {
             let source = TableSource {
                 table: name.clone(),
                 document_id: Some(entry.record.id),
-                name: entry.record.name.clone(),
+                name: entry.record.title().to_owned(),
                 sheet: sheets[number].map(str::to_owned),
                 page: entry.page_at(table.at),
                 notes: [&notes[..], entry.record.notes()].concat(),

@@ -6,6 +6,7 @@ mod attachments;
 mod earlier_releases;
 mod full_disk;
 mod kinds;
+mod library;
 
 use bytes::Bytes;
 use troupe_cluster::testkit::alone;
@@ -14,7 +15,7 @@ use troupe_models::files::RERANKER;
 use troupe_models::reranking::Reranker;
 use troupe_models::vision::Picture;
 use troupe_protocol::access::{Principal, Role};
-use troupe_protocol::document::{CollectionName, Document, DocumentStatus};
+use troupe_protocol::document::{Collection, CollectionName, CollectionPatch, Document, DocumentStatus};
 use troupe_protocol::error::{Code, Coded};
 use troupe_runtime::testkit::{self, PATIENCE, eventually};
 use troupe_runtime::{ActorPath, Root, System, SystemConfig};
@@ -63,6 +64,7 @@ async fn bed_in(cluster: ClusterHandle, store: &Store, reranker: Reranker, read_
         reranker,
         cluster,
         capacity: troupe_protocol::capacity::Capacity::DEFAULT,
+        policy: troupe_policy::PolicyHandle::default(),
     };
     let (documents, child) =
         DocumentsHandle::build(&system, ActorPath::new("node/documents"), services).unwrap();
@@ -107,6 +109,7 @@ impl Bed {
             name: name.to_owned(),
             media_type: None,
             encoding: None,
+            path: None,
             collection: collection.map_or_else(CollectionName::default, |name| name.parse().unwrap()),
             file: Bytes::copy_from_slice(file),
             is_passing: false,
@@ -117,6 +120,19 @@ impl Bed {
             .ready(&[added.id], by, Deadline::within(PATIENCE))
             .await;
         read.unwrap().remove(0)
+    }
+
+    async fn share(
+        &self,
+        name: &CollectionName,
+        shared: bool,
+        by: &Principal,
+    ) -> Result<Collection, DocumentError> {
+        let patch = CollectionPatch {
+            shared: Some(shared),
+            ..CollectionPatch::default()
+        };
+        self.documents.change_rights(name, &patch, by).await
     }
 
     /// The answer of one document, as the tool `search_documents` gives it.
@@ -242,22 +258,23 @@ async fn principals_see_their_own_and_shared_documents() {
         assert_eq!(bed.documents.collections(other), []);
         let hidden = bed.documents.get(own.id, other).await.unwrap_err();
         assert_eq!(hidden.code(), Code::DocumentNotFound);
-        let refused = bed.documents.share(&name, true, other).await.unwrap_err();
+        let refused = bed.share(&name, true, other).await.unwrap_err();
         assert_eq!(refused.code(), Code::DocumentNotFound);
     }
-    assert!(bed.documents.share(&name, true, &ada).await.unwrap().shared);
+    assert!(bed.share(&name, true, &ada).await.unwrap().shared);
     assert_eq!(bed.find("harbour", &bob).await.len(), 1);
     assert_eq!(bed.find("harbour", &admin).await.len(), 1);
-    let unshared = bed.documents.share(&name, false, &admin).await.unwrap();
+    let unshared = bed.share(&name, false, &admin).await.unwrap();
     assert_eq!((unshared.shared, unshared.documents), (false, 1));
     assert_eq!(bed.find("harbour", &admin).await, []);
-    bed.documents.share(&name, true, &ada).await.unwrap();
+    bed.share(&name, true, &ada).await.unwrap();
     let refused = bed.documents.remove(team.id, &bob).await.unwrap_err();
     assert_eq!(refused.code(), Code::Forbidden);
     let foreign = NewDocument {
         name: "mine.txt".to_owned(),
         media_type: None,
         encoding: None,
+        path: None,
         collection: name,
         file: Bytes::from_static(b"x"),
         is_passing: false,
@@ -287,6 +304,7 @@ async fn attachment_is_found_by_its_id_and_expires_after_a_day() {
             name: "menu.txt".to_owned(),
             media_type: None,
             encoding: None,
+            path: None,
             collection: CollectionName::default(),
             file: Bytes::from_static(b"Soup of the day: leek."),
             is_passing,

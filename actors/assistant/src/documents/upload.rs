@@ -7,19 +7,24 @@ use bytes::Bytes;
 use parking_lot::Mutex;
 use troupe_protocol::access::Principal;
 use troupe_protocol::document::{CollectionName, Document, DocumentId};
-use troupe_protocol::text::is_direction_mark;
+use troupe_protocol::text::{is_direction_mark, shortened};
 use troupe_protocol::time::Timestamp;
+use troupe_runtime::Deadline;
+use troupe_store::BlobId;
+use troupe_store::replicated::WRITE_WITHIN;
 use ulid::Ulid;
+use unicode_normalization::UnicodeNormalization;
 
 use super::error::{DocumentError, NameFault};
 use super::files;
 use super::handle::DocumentsHandle;
-use super::record::{CHARSET, CollectionRecord, DocumentRecord, Giver, Stage};
-use super::view::Entry;
+use super::record::{CHARSET, CollectionRecord, DocumentRecord, Giver, Right, Stage, Version};
 use troupe_reading::{Kind, charset_of, encoding_named};
 
 /// Longest name of a file, in bytes.
 pub const NAME_BYTES_MAX: usize = 255;
+/// Longest path of a document, in bytes.
+pub const PATH_BYTES_MAX: usize = 1_024;
 /// How long the attachment of a question stays after the last question.
 const PASSING_FOR: Duration = Duration::from_hours(24);
 
@@ -34,6 +39,8 @@ pub struct NewDocument {
     pub media_type: Option<String>,
     /// The encoding that a person named for a text file.
     pub encoding: Option<String>,
+    /// The path in the collection. The file is the next version of the document that has it.
+    pub path: Option<String>,
     /// The collection that gets the document.
     pub collection: CollectionName,
     pub file: Bytes,
@@ -43,7 +50,8 @@ pub struct NewDocument {
 
 impl DocumentsHandle {
     /// Adds a file. When this returns, the file is on the disks of a majority, and reading starts. The same file in the same
-    /// collection is the same document; it is read again if it has failed, or if another encoding is named.
+    /// collection is the same document, and so is the same file at the same path; it is read again if it has failed, or if
+    /// another encoding is named.
     ///
     /// # Errors
     /// When the file type is not supported, the principal may not add to the collection, a limit or quota is reached, or
@@ -51,44 +59,15 @@ impl DocumentsHandle {
     pub async fn add(&self, new: NewDocument, principal: &Principal) -> Result<Document, DocumentError> {
         let name = file_name(&new.name)?;
         let media_type = media_type_of(&name, &new)?;
-        let view = self.view();
-        let new_collection = match view.collections.get(&new.collection) {
-            Some(known) if !known.is_managed_by(principal) => {
-                return Err(DocumentError::ForeignCollection(new.collection));
+        let (version, present) = match &new.path {
+            Some(path) => {
+                let (version, present) = self.next_version(path, &new.collection, principal).await?;
+                (Some(version), present)
             }
-            Some(_) => None,
-            None => (!new.collection.is_personal()).then(|| CollectionRecord {
-                name: new.collection.clone(),
-                owner: Giver::of(principal),
-                shared: false,
-            }),
-        };
-        let id = files::id_of(&new.file).await;
-        let is_same = |entry: &&Arc<Entry>| {
-            let record = &entry.record;
-            record.file == id
-                && !record.is_produced()
-                && record.collection == new.collection
-                && record.giver.is(principal)
-                && record.media_type.split(CHARSET).next() == media_type.split(CHARSET).next()
+            None => (None, None),
         };
         let now = jiff::Timestamp::now();
-        let passing_until = new.is_passing.then(|| (now + PASSING_FOR).into());
-        if let Some(same) = view.documents.values().find(is_same)
-            && self.keeps(&same.record, passing_until).await?
-        {
-            let has_failed = matches!(same.record.stage, Stage::Failed { .. });
-            let has_other_encoding = media_type.contains(CHARSET) && same.record.media_type != media_type;
-            if !has_failed && !has_other_encoding {
-                return Ok(same.shown());
-            }
-            // A restored backup may have lacked the file.
-            self.shared.tools.files.keep_as(&id, new.file.clone()).await?;
-            if let Some(renewed) = self.start_over(&same.record, &media_type).await? {
-                return Ok(renewed);
-            }
-        }
-        let record = DocumentRecord {
+        let mut record = DocumentRecord {
             id: DocumentId::from_ulid(Ulid::generate()),
             name,
             media_type,
@@ -96,13 +75,118 @@ impl DocumentsHandle {
             collection: new.collection,
             giver: Giver::of(principal),
             created_at: now.into(),
-            file: id,
+            file: files::id_of(&new.file).await,
             stage: Stage::Reading { progress: 0.0 },
-            passing_until,
+            passing_until: new.is_passing.then(|| (now + PASSING_FOR).into()),
             conversations: Vec::new(),
+            version,
+            follows_rights: false,
         };
-        self.store(record, new.file, new_collection.as_ref(), principal)
-            .await
+        if let Some(collection) = self.shared.tools.trees.collection(&record.collection)? {
+            self.admit(&mut record, &collection, principal)?;
+        }
+        let same = match record.version {
+            Some(_) => present.filter(|present| present.file == record.file),
+            None => self.same_as(&record, principal),
+        };
+        if let Some(same) = same
+            && self.keeps(&same, record.passing_until).await?
+        {
+            let has_failed = matches!(same.stage, Stage::Failed { .. });
+            let has_other_encoding =
+                record.media_type.contains(CHARSET) && same.media_type != record.media_type;
+            if !has_failed && !has_other_encoding {
+                let entry = self.view().documents.get(&same.id).cloned();
+                return Ok(same.shown(entry.is_some_and(|entry| entry.segment.is_some())));
+            }
+            // A restored backup may have lacked the file.
+            self.shared
+                .tools
+                .files
+                .keep_as(&record.file, new.file.clone())
+                .await?;
+            if let Some(renewed) = self.start_over(&same, &record.media_type).await? {
+                return Ok(renewed);
+            }
+        }
+        self.store(record, new.file, principal).await
+    }
+
+    /// The version that an upload to this path would be, and the present one.
+    async fn next_version(
+        &self,
+        path: &str,
+        collection: &CollectionName,
+        principal: &Principal,
+    ) -> Result<(Version, Option<DocumentRecord>), DocumentError> {
+        let path = checked_path(path)?;
+        self.refuse_earlier_release("store paths and versions")?;
+        let trees = &self.shared.tools.trees;
+        // A node that lags would take a replaced version for the present one.
+        trees.linearize(Deadline::within(WRITE_WITHIN)).await?;
+        let key_in = |place: &str| BlobId::of(format!("{place}\n{path}").as_bytes()).to_string();
+        let mut keys = Vec::new();
+        if !collection.is_personal() {
+            keys.push(key_in(collection.as_str()));
+        } else if let Some(key) = principal.confined_key() {
+            keys.push(key_in(&format!("/{key}")));
+        } else {
+            for user in &principal.linked {
+                keys.push(key_in(&format!("/{}", user.identity())));
+            }
+            keys.push(key_in(&format!("/{}", principal.identity())));
+        }
+        let (mut key, mut present) = (String::new(), None);
+        for candidate in keys {
+            present = trees.present(&candidate)?;
+            key = candidate;
+            if present.is_some() {
+                break;
+            }
+        }
+        let known = present.as_ref().and_then(|present| present.version.as_ref());
+        let version = Version {
+            path,
+            key,
+            number: known.map_or(1, |known| known.number + 1),
+            replaced_by: None,
+        };
+        Ok((version, present))
+    }
+
+    /// The document of the principal that has the same file in the same collection.
+    fn same_as(&self, new: &DocumentRecord, principal: &Principal) -> Option<DocumentRecord> {
+        let view = self.view();
+        let same = view.present().map(|entry| &entry.record).find(|known| {
+            known.file == new.file
+                && !known.is_produced()
+                && known.collection == new.collection
+                && known.giver.is(principal)
+                && known.media_type.split(CHARSET).next() == new.media_type.split(CHARSET).next()
+        });
+        same.cloned()
+    }
+
+    /// Checks that the principal may add the document to the collection, and notes by which right.
+    fn admit(
+        &self,
+        new: &mut DocumentRecord,
+        collection: &CollectionRecord,
+        principal: &Principal,
+    ) -> Result<(), DocumentError> {
+        let policy = self.view().policy.load_full();
+        new.follows_rights =
+            !collection.owner.is(principal) && (collection.has_named_rights() || new.version.is_some());
+        // A restricted key could not read such a document, and must not replace those of others.
+        if collection.right_of(principal, &policy) < Right::Write
+            || (new.follows_rights && principal.is_restricted)
+        {
+            return Err(DocumentError::ForeignCollection(collection.name.clone()));
+        }
+        match collection.is_closed {
+            true => Err(DocumentError::Closed(collection.name.clone())),
+            false => Ok(()),
+        }
     }
 
     /// Stores a new document within the limits, and its collection if that is new.
@@ -110,17 +194,18 @@ impl DocumentsHandle {
         &self,
         record: DocumentRecord,
         file: Bytes,
-        new_collection: Option<&CollectionRecord>,
         principal: &Principal,
     ) -> Result<Document, DocumentError> {
         let record = self.reserve_room(record, principal)?;
         self.shared.tools.files.keep_as(&record.file, file).await?;
-        self.shared.tools.trees.add(&record, new_collection).await?;
-        self.shown(|view| view.documents.contains_key(&record.id)).await;
-        Ok(record.shown(false))
+        let admit = |new: &mut DocumentRecord, known: &CollectionRecord| self.admit(new, known, principal);
+        let stored = self.shared.tools.trees.add(&record, admit).await?;
+        self.shown(|view| view.documents.contains_key(&stored.id)).await;
+        Ok(stored.shown(false))
     }
 
     /// Counts a new document against the limits for as long as the result is held. Other nodes see it only once it is stored.
+    /// A document counts once, with the bytes of all its versions.
     fn reserve_room(
         &self,
         new: DocumentRecord,
@@ -136,15 +221,19 @@ impl DocumentsHandle {
         let stored = view.documents.values().map(|entry| &entry.record);
         let all = stored.chain(pending.iter().map(Arc::as_ref));
         let own = all.filter(|record| principal.has_identity(record.giver.identity()));
-        let (count, bytes) = own.fold((0, new.size_bytes), |(count, bytes), record| {
-            (count + 1, bytes + record.size_bytes)
+        let (count, bytes) = own.fold((0_usize, new.size_bytes), |(count, bytes), record| {
+            (
+                count + usize::from(record.is_present()),
+                bytes + record.size_bytes,
+            )
         });
         let bytes_max = capacity.document_bytes_per_user_max;
-        if count >= capacity.documents_per_user_max {
+        let is_further = new.version.as_ref().is_none_or(|version| version.number == 1);
+        if is_further && count >= capacity.documents_per_user_max {
             Err(DocumentError::CountQuota(capacity.documents_per_user_max))
         } else if bytes > bytes_max {
             Err(DocumentError::SizeQuota { bytes, bytes_max })
-        } else if view.documents.len() + pending.len() >= capacity.documents_max {
+        } else if is_further && view.present().count() + pending.len() >= capacity.documents_max {
             Err(DocumentError::Full(capacity.documents_max))
         } else {
             let new = Arc::new(new);
@@ -224,6 +313,18 @@ pub fn file_name(given: &str) -> Result<String, DocumentError> {
     }
 }
 
+/// The path of a document, in NFC: macOS writes accents as characters of their own.
+fn checked_path(given: &str) -> Result<String, DocumentError> {
+    let path: String = given.nfc().collect();
+    let is_refused = path.len() > PATH_BYTES_MAX
+        || path.split('/').any(|part| matches!(part, "" | "." | ".."))
+        || path.contains(|character: char| character.is_control() || is_direction_mark(character));
+    match is_refused {
+        true => Err(DocumentError::Path(shortened(&path, NAME_BYTES_MAX))),
+        false => Ok(path),
+    }
+}
+
 /// A path begins at a root, a drive, or `.`, or leads through folders with plain lower-case names. Any other name keeps its
 /// slashes, as `AC/DC.txt` or `Invoice 3/2026.pdf`.
 fn without_folders(given: &str) -> &str {
@@ -272,6 +373,25 @@ mod tests {
             " plan.txt ",
         ] {
             assert_eq!(file_name(path).unwrap(), "plan.txt");
+        }
+    }
+
+    #[test]
+    fn a_path_is_relative_and_has_one_spelling() {
+        assert_eq!(checked_path("Ko\u{308}ln/a b.pdf").unwrap(), "K\u{f6}ln/a b.pdf");
+        let long = "x".repeat(PATH_BYTES_MAX + 1);
+        for path in [
+            "",
+            "/a",
+            "a/",
+            "a//b",
+            "./a",
+            "a/../b",
+            "a\nb",
+            "a\u{202e}b",
+            &long,
+        ] {
+            assert!(checked_path(path).is_err(), "{path}");
         }
     }
 

@@ -83,9 +83,10 @@ fn is_here(documents: &DocumentsContext) -> bool {
     matches!(documents.cluster.locate(&address), ActorLocation::Here(_))
 }
 
-/// The segments that have vectors of this kind.
+/// The segments of present versions that have vectors of this kind.
 fn needed<'a>(records: impl Iterator<Item = &'a DocumentRecord>, kind: &str) -> Needed {
-    let derived = records.filter_map(DocumentRecord::derived);
+    let present = records.filter(|record| record.is_present());
+    let derived = present.filter_map(DocumentRecord::derived);
     let segments = derived
         .filter(|derived| derived.has_vectors_of(kind) && derived.passages > 0)
         .map(|derived| &derived.segment);

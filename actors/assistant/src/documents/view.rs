@@ -1,9 +1,11 @@
-//! An immutable snapshot of all documents for readers, and the rules for who may see which. Pure.
+//! An immutable snapshot of all documents for readers, and the rules for who may see which. Each check reads the current
+//! access policy, so that nobody keeps the rights of a group after leaving it.
 
 use std::borrow::Cow;
 use std::collections::{BTreeMap, HashMap, HashSet};
 use std::sync::Arc;
 
+use troupe_policy::PolicyHandle;
 use troupe_protocol::access::{Principal, Role};
 use troupe_protocol::document::{Collection, CollectionName, Document, DocumentId};
 use troupe_protocol::text::with_visible_marks;
@@ -11,7 +13,7 @@ use troupe_protocol::time::Timestamp;
 use troupe_store::BlobId;
 
 use super::index::Segment;
-use super::record::{Changed, CollectionRecord, Derived, DocumentRecord, Stage};
+use super::record::{Changed, CollectionRecord, Derived, DocumentRecord, Right, Stage};
 
 /// A document, and its passages if this node has loaded them.
 #[derive(Debug, Clone)]
@@ -55,6 +57,11 @@ impl Entry {
         self.segment.is_some() && self.earlier.is_none()
     }
 
+    /// Whether the index has yet to be loaded. That of a replaced version stays on the disk.
+    pub fn lacks_index(&self) -> bool {
+        self.record.is_present() && !self.is_loaded()
+    }
+
     /// As the API returns it.
     pub fn shown(&self) -> Document {
         self.record.shown(self.segment.is_some())
@@ -65,6 +72,7 @@ impl Entry {
 pub struct View {
     pub documents: BTreeMap<DocumentId, Arc<Entry>>,
     pub collections: BTreeMap<CollectionName, CollectionRecord>,
+    pub policy: PolicyHandle,
 }
 
 /// The segments that are loaded.
@@ -81,6 +89,7 @@ fn entry(mut record: DocumentRecord, segments: &Segments, before: Option<&Arc<En
         .and_then(|derived| segments.get(&derived.segment));
     let before = before.filter(|before| before.segment.is_some() && record.derived().is_some());
     let (segment, earlier) = match (segment, before) {
+        _ if !record.is_present() => (None, None),
         (None, Some(before)) => (before.segment.clone(), before.derived().cloned()),
         (segment, _) => (segment.cloned(), None),
     };
@@ -89,6 +98,16 @@ fn entry(mut record: DocumentRecord, segments: &Segments, before: Option<&Arc<En
         segment,
         earlier,
     })
+}
+
+/// Whether a principal with this right to its collection may read and search a document. A giver may read it, too, and no role adds
+/// to this. A restricted key reads further documents than its own only through the tools that it may call, and never the files of
+/// other conversations.
+fn may_read(record: &DocumentRecord, principal: &Principal, right: Right) -> bool {
+    if principal.is_restricted && (!principal.calls_document_tool || record.is_produced()) {
+        return !record.follows_rights && record.giver.is(principal);
+    }
+    right >= Right::Read || (!record.follows_rights && principal.has_identity(record.giver.identity()))
 }
 
 impl View {
@@ -109,6 +128,7 @@ impl View {
                 })
                 .collect(),
             collections: collections.map(|record| (record.name.clone(), record)).collect(),
+            policy: self.policy.clone(),
         }
     }
 
@@ -129,7 +149,7 @@ impl View {
 
     /// Adds segments that were loaded since.
     pub fn load(&mut self, segments: &Segments) {
-        for known in self.documents.values_mut().filter(|known| !known.is_loaded()) {
+        for known in self.documents.values_mut().filter(|known| known.lacks_index()) {
             let loaded = entry(known.record.clone(), segments, None);
             if loaded.segment.is_some() {
                 *known = loaded;
@@ -149,70 +169,81 @@ impl View {
         passed.map(|record| record.id)
     }
 
-    /// Whether the principal may read and search the document: its giver, the owner of its collection, and everyone if the
-    /// collection is shared. No role adds to this. A restricted key reads further documents than its own only through the
-    /// tools that it may call, and never the files of other conversations.
-    pub fn shows(&self, record: &DocumentRecord, principal: &Principal) -> bool {
-        if principal.is_restricted && (!principal.calls_document_tool || record.is_produced()) {
-            return record.giver.is(principal);
-        }
-        principal.has_identity(record.giver.identity())
-            || self
-                .collections
-                .get(&record.collection)
-                .is_some_and(|collection| collection.shows_to(principal))
+    fn right_to(&self, collection: &CollectionName, principal: &Principal) -> Right {
+        let collection = self.collections.get(collection);
+        collection.map_or(Right::Nothing, |known| {
+            known.right_of(principal, &self.policy.load())
+        })
     }
 
-    /// Whether the principal may remove the document: its giver, the owner of its collection, and administrators.
+    /// Whether the principal may read and search the document.
+    pub fn shows(&self, record: &DocumentRecord, principal: &Principal) -> bool {
+        may_read(record, principal, self.right_to(&record.collection, principal))
+    }
+
+    /// Whether the principal may remove the document: its giver, the writers of its collection, and administrators.
     pub fn may_remove(&self, record: &DocumentRecord, principal: &Principal) -> bool {
+        let is_own = !record.follows_rights && record.giver.is(principal);
         if principal.confined_key().is_some() {
-            return record.giver.is(principal);
+            return is_own;
         }
-        record.giver.is(principal)
-            || principal.may(Role::Admin)
-            || self
-                .collections
-                .get(&record.collection)
-                .is_some_and(|collection| collection.is_managed_by(principal))
+        is_own || principal.may(Role::Admin) || self.right_to(&record.collection, principal) == Right::Write
+    }
+
+    /// The present versions that the principal may read, latest first.
+    fn readable<'a>(&'a self, principal: &'a Principal) -> impl Iterator<Item = &'a Arc<Entry>> {
+        let mut rights: HashMap<&'a CollectionName, Right> = HashMap::new();
+        self.present().rev().filter(move |&entry| {
+            let collection = &entry.record.collection;
+            let right = rights
+                .entry(collection)
+                .or_insert_with(|| self.right_to(collection, principal));
+            may_read(&entry.record, principal, *right)
+        })
     }
 
     /// The documents that the principal may search, latest first. Leaves out attachments of single questions: only a request
     /// that names one finds it.
     pub fn visible<'a>(&'a self, principal: &'a Principal) -> impl Iterator<Item = &'a Arc<Entry>> {
-        let staying = self.staying().rev();
-        staying.filter(move |entry| self.shows(&entry.record, principal))
+        let readable = self.readable(principal);
+        readable.filter(|entry| entry.record.passing_until.is_none())
     }
 
     /// The documents that a name of the principal may mean, with the attachments of single questions: the principal's own first, so
     /// that no shared document takes their place, and then the latest first. Files of conversations come last, because they must not
     /// take the place of an added document either.
     pub fn nameable(&self, principal: &Principal) -> Vec<Arc<Entry>> {
-        let entries = self.documents.values().rev();
-        let shown = entries.filter(|entry| self.shows(&entry.record, principal));
-        let mut shown: Vec<Arc<Entry>> = shown.cloned().collect();
+        let mut shown: Vec<Arc<Entry>> = self.readable(principal).cloned().collect();
         shown.sort_by_cached_key(|entry| (entry.record.is_produced(), !entry.record.giver.is(principal)));
         shown
     }
 
-    /// All documents except attachments of single questions.
-    pub fn staying(&self) -> impl DoubleEndedIterator<Item = &Arc<Entry>> {
-        let documents = self.documents.values();
-        documents.filter(|entry| entry.record.passing_until.is_none())
+    /// All documents, without replaced versions.
+    pub fn present(&self) -> impl DoubleEndedIterator<Item = &Arc<Entry>> {
+        self.documents.values().filter(|entry| entry.record.is_present())
     }
 
-    /// The collections that the principal may search.
+    /// As [`present`](Self::present), without attachments of single questions.
+    pub fn staying(&self) -> impl DoubleEndedIterator<Item = &Arc<Entry>> {
+        self.present()
+            .filter(|entry| entry.record.passing_until.is_none())
+    }
+
+    /// The collections that the principal may search or manages.
     pub fn visible_collections(&self, principal: &Principal) -> Vec<Collection> {
         let mut counts: HashMap<&CollectionName, u32> = HashMap::new();
         for entry in self.staying() {
             *counts.entry(&entry.record.collection).or_default() += 1;
         }
-        let visible = self
-            .collections
-            .values()
-            .filter(|record| record.shows_to(principal));
+        let policy = self.policy.load_full();
+        let mut visible = Vec::new();
+        for record in self.collections.values() {
+            if record.shows_to(principal, &policy) {
+                let count = counts.get(&record.name).copied().unwrap_or_default();
+                visible.push(record.shown(count, principal, &policy));
+            }
+        }
         visible
-            .map(|record| record.shown(counts.get(&record.name).copied().unwrap_or_default()))
-            .collect()
     }
 
     /// How many documents a collection has.
@@ -233,6 +264,14 @@ impl View {
             .chain(earlier)
             .cloned()
             .collect()
+    }
+
+    /// The segments that are needed in memory.
+    pub fn indexes(&self) -> HashSet<BlobId> {
+        let derived = self
+            .present()
+            .flat_map(|entry| entry.record.derived().into_iter().chain(&entry.earlier));
+        derived.map(|derived| derived.segment.clone()).collect()
     }
 
     /// The files of documents that have failed.
@@ -271,6 +310,8 @@ mod tests {
             }),
             passing_until: None,
             conversations: Vec::new(),
+            version: None,
+            follows_rights: false,
         }
     }
 

@@ -260,6 +260,7 @@ pub const RULES: &[Rule] = &[
     scoped("GET", "/api/v1/documents/{id}/similar", USER),
     scoped("GET", "/api/v1/collections", USER),
     rule("PATCH", "/api/v1/collections/{name}", USER),
+    rule("DELETE", "/api/v1/collections/{name}", USER),
     // observation
     scoped("GET", "/api/v1/overview", OPERATOR),
     rule("DELETE", "/api/v1/warnings/{id}", OPERATOR),

@@ -219,6 +219,7 @@ async fn attached(
             name: file.name,
             media_type: file.media_type,
             encoding: None,
+            path: None,
             collection: CollectionName::default(),
             file: file.bytes.into(),
             is_passing: true,

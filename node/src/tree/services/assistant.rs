@@ -83,7 +83,7 @@ pub(super) fn build(
             node: cluster.node_id(),
         },
     )?;
-    let (documents, documents_child) = documents::build(config, ground, &router, &vision)?;
+    let (documents, documents_child) = documents::build(config, ground, &router, &vision, access.policy())?;
     let calculator = builtin::calculator();
     let introduction = introductions::lookup(registry.clone(), upstreams, store);
     let services = ConversationServices {

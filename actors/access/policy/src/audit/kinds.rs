@@ -25,6 +25,7 @@ type Kind = (&'static str, &'static str, &'static str, [&'static str; 3]);
 /// Points to nothing.
 const NO_FIELDS: &str = "/-";
 const ACCOUNTS: &str = "secret/mine/of/";
+const COLLECTIONS: &str = "document_collections";
 const SERVERS: &str = "server/";
 const VERSIONS: &str = "version/";
 /// The record that names the key of the secrets.
@@ -37,6 +38,7 @@ const KINDS: &[Kind] = &[
     ("access_rules", "", "", ["access.add", "access.add", "access.remove"]),
     ("barred_accounts", "", NO_FIELDS, ["account.bar", "account.bar", "account.admit"]),
     ("catalogs", "", "/source", ["catalog.add", "catalog.add", "catalog.remove"]),
+    (COLLECTIONS, "", "", ["collection.change", "collection.change", "collection.remove"]),
     ("groups", "", "", ["group.put", "group.put", "group.remove"]),
     ("guards", "", "/definition", ["guard.set", "guard.set", "guard.remove"]),
     ("keys", "", "", ["key.create", "key.change", "key.revoke"]),
@@ -62,7 +64,9 @@ const LEFT_OUT: &[&str] = &[
 ];
 
 /// Changes with an action of their own: usual action, field, new value, action.
-const NAMED_CHANGES: [(&str, &str, &str, &str); 5] = [
+const NAMED_CHANGES: [(&str, &str, &str, &str); 7] = [
+    ("collection.change", "shared", "true", "collection.share"),
+    ("collection.change", "shared", "false", "collection.unshare"),
     ("server.change", "enabled", "true", "server.enable"),
     ("server.change", "enabled", "false", "server.disable"),
     ("user.change", "is_deactivated", "true", "user.deactivate"),
@@ -182,6 +186,14 @@ fn entry_of(
     if prefix == VERSIONS {
         // A change of these fields usually adds a version, which has no former values.
         changes.retain(|(field, ..)| ["description", "title", "version"].contains(&field.as_str()));
+    }
+    if tree == COLLECTIONS {
+        // An erasure would not find the owner's name here.
+        changes.retain(|(field, ..)| !field.starts_with("owner.") && field != "is_closed");
+        // A new private collection gives nobody a right.
+        if former.is_none() && changes.iter().all(|(_, _, to)| to.as_deref() == Some("false")) {
+            return None;
+        }
     }
     let (usual, record) = match (&former, &new) {
         (None, None) => return None,

@@ -39,7 +39,7 @@ pub struct Policy {
     users: FastMap<UserId, User>,
     /// The users to which accounts were linked, by the users that the accounts were before.
     linked: HashMap<UserId, UserId>,
-    groups: HashMap<String, Group>,
+    pub(super) groups: HashMap<String, Group>,
     /// All keys; nothing where keys are not known.
     keys: Option<FastMap<KeyId, KeyFacts>>,
     /// Whether a rule or the scope of a key looks at annotations.
@@ -336,6 +336,10 @@ impl Policy {
         self.users.get(&id).or_else(linked)
     }
 
+    pub(super) fn key(&self, id: KeyId) -> Option<&KeyFacts> {
+        self.keys.as_ref()?.get(&id)
+    }
+
     /// All keys, in no order.
     pub(super) fn keys(&self) -> impl Iterator<Item = &KeyFacts> {
         self.keys.iter().flat_map(HashMap::values)
@@ -396,7 +400,7 @@ impl Policy {
     }
 
     /// Why the caller has lost all rights, if so.
-    fn lost_right(&self, caller: &Caller<'_>) -> Option<Reason> {
+    pub(super) fn lost_right(&self, caller: &Caller<'_>) -> Option<Reason> {
         let keys = self.keys.as_ref()?;
         if let Some(id) = caller.principal.key_id {
             let Some(key) = keys.get(&id) else {

@@ -10,7 +10,7 @@
 //! - [`rule`]: whether one rule applies; [`impact`]: who gains and who loses by a change; pure
 //! - [`overview`]: who may use what: the matrix, expectations, and the impact of a whole setup; pure
 //! - [`asking`]: calls that require approval, and their approvers
-//! - [`caller`]: a principal with its key, user and groups
+//! - [`caller`]: a principal with its key, user and groups; [`pinned`]: callers that are named outside rules
 //! - [`condition`]: conditions on arguments and callers, in CEL; [`condition_arguments`]: the arguments that they read;
 //!   [`condition_paths`]: their function for paths
 //! - [`explanation`]: rules for single tools of a server, and rules that depend on arguments, for `troupe access explain`
@@ -31,4 +31,5 @@ pub(crate) mod handle;
 pub(crate) mod impact;
 mod overview;
 mod own_keys;
+pub(crate) mod pinned;
 mod rule;

@@ -1,18 +1,20 @@
 //! Documents as all nodes know them: a small record each. What is large (the file, its text, its index) are blobs, which the
 //! record names and every node has. State: **replicated**.
 
+mod collection;
 mod trees;
 
 use serde::{Deserialize, Serialize};
 use troupe_models::embedding::OwnModel;
-use troupe_protocol::access::{KeyId, Principal, Role};
-use troupe_protocol::document::{Collection, CollectionName, Document, DocumentId, DocumentStatus};
+use troupe_protocol::access::{KeyId, Principal};
+use troupe_protocol::document::{CollectionName, Document, DocumentId, DocumentStatus};
 use troupe_protocol::error::Problem;
 use troupe_protocol::id::ConversationId;
 use troupe_protocol::time::Timestamp;
 use troupe_reading::Kind;
 use troupe_store::BlobId;
 
+pub use collection::{CollectionRecord, Right, RightsFault};
 pub use trees::{Changed, DOCUMENTS_TREE, DocumentTrees};
 
 /// The version of the text that is made of files. A higher one has stored files read again: see [`DocumentRecord::is_outdated`].
@@ -156,42 +158,26 @@ pub struct DocumentRecord {
     /// question, but stays until the last of them is deleted.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub conversations: Vec<ConversationId>,
+    /// Present if the document has a path.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub version: Option<Version>,
+    /// Whether the giver has only the collection's rights to the document, because the collection is another's. Documents that
+    /// release 0.3 could have added stay open to their givers.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub follows_rights: bool,
 }
 
-/// A collection other than the personal one.
+/// The place of a document among those with its path.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct CollectionRecord {
-    pub name: CollectionName,
-    pub owner: Giver,
-    /// Whether all principals may search it.
-    pub shared: bool,
-}
-
-impl CollectionRecord {
-    /// Whether the principal may search it.
-    pub fn shows_to(&self, principal: &Principal) -> bool {
-        if principal.is_restricted && !principal.calls_document_tool {
-            return self.owner.is(principal);
-        }
-        self.shared || principal.has_identity(self.owner.identity())
-    }
-
-    /// Whether the principal may add and remove documents, and change who searches it: the owner, and administrators while it
-    /// is shared.
-    pub fn is_managed_by(&self, principal: &Principal) -> bool {
-        self.owner.is(principal) || (self.shared && principal.may(Role::Admin))
-    }
-
-    /// As the API returns it, without the user: only the access policy knows the users.
-    pub fn shown(&self, documents: u32) -> Collection {
-        Collection {
-            name: self.name.clone(),
-            owner: self.owner.name.clone(),
-            user: None,
-            shared: self.shared,
-            documents,
-        }
-    }
+pub struct Version {
+    pub path: String,
+    /// The key of the record that lists the versions.
+    pub key: String,
+    /// From 1.
+    pub number: u32,
+    /// The present version, unless this is it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub replaced_by: Option<DocumentId>,
 }
 
 impl DocumentRecord {
@@ -204,6 +190,21 @@ impl DocumentRecord {
             _ => None,
         };
         std::iter::once(&self.file).chain(derived).chain(early)
+    }
+
+    /// The path, or else the name: what citations show.
+    pub fn title(&self) -> &str {
+        self.version.as_ref().map_or(&self.name, |version| &version.path)
+    }
+
+    /// The present version, unless this is it.
+    pub fn replaced_by(&self) -> Option<DocumentId> {
+        self.version.as_ref()?.replaced_by
+    }
+
+    /// Whether no later version has replaced it.
+    pub fn is_present(&self) -> bool {
+        self.replaced_by().is_none()
     }
 
     pub fn kind(&self) -> Kind {
@@ -265,7 +266,7 @@ impl DocumentRecord {
             // The first half of the work, and the second.
             Stage::Reading { progress } => (DocumentStatus::Reading, progress / 2.0),
             Stage::Indexing { progress, .. } => (DocumentStatus::Indexing, 0.5 + progress / 2.0),
-            Stage::Ready(_) if !is_loaded => (DocumentStatus::Indexing, 0.99),
+            Stage::Ready(_) if !is_loaded && self.is_present() => (DocumentStatus::Indexing, 0.99),
             Stage::Ready(_) => (DocumentStatus::Ready, 1.0),
             Stage::Failed { .. } => (DocumentStatus::Failed, 1.0),
         };
@@ -276,6 +277,10 @@ impl DocumentRecord {
         Document {
             id: self.id,
             name: self.name.clone(),
+            path: self.version.as_ref().map(|version| version.path.clone()),
+            version: self.version.as_ref().map_or(1, |version| version.number),
+            replaced_by: self.replaced_by(),
+            sha256: self.file.to_string(),
             media_type: self.media_type.clone(),
             size_bytes: self.size_bytes,
             collection: self.collection.clone(),

@@ -1,5 +1,6 @@
-//! The replicated trees that hold the records of documents and collections.
+//! The replicated trees that hold the records of documents and collections, and the versions of each path.
 
+use troupe_protocol::access::RuleCaller;
 use troupe_protocol::document::{CollectionName, DocumentId};
 use troupe_protocol::time::Timestamp;
 use troupe_runtime::Deadline;
@@ -7,12 +8,16 @@ use troupe_store::replicated::{RecordKey, WRITE_WITHIN};
 use troupe_store::{RecordBatch, ReplicatedTree, Store, StoreError, TreeFeed, WriteError};
 
 use super::{CollectionRecord, DocumentRecord, Stage};
+use crate::documents::error::DocumentError;
 
 pub const DOCUMENTS_TREE: &str = "documents";
 const COLLECTIONS_TREE: &str = "document_collections";
+const PATHS_TREE: &str = "document_paths";
 const SCHEMA_VERSION: u16 = 1;
 /// Attempts of a change when another writer changes the record at the same time.
-const CHANGE_TRIES: u32 = 5;
+const CHANGE_TRIES: u32 = 16;
+/// Versions of a document, with the present one. A further version removes the oldest.
+const VERSIONS_MAX: usize = 20;
 
 /// A changed record: its key and its new value.
 #[expect(clippy::large_enum_variant, reason = "there is one at a time")]
@@ -27,6 +32,8 @@ pub struct DocumentTrees {
     store: Store,
     documents: ReplicatedTree<DocumentRecord>,
     collections: ReplicatedTree<CollectionRecord>,
+    /// The versions of each path, oldest first. Uploads to one path take turns by a guard on this record.
+    paths: ReplicatedTree<Vec<DocumentId>>,
 }
 
 impl DocumentTrees {
@@ -36,6 +43,7 @@ impl DocumentTrees {
             store: store.clone(),
             documents: store.replicated(DOCUMENTS_TREE, SCHEMA_VERSION),
             collections: store.replicated(COLLECTIONS_TREE, SCHEMA_VERSION),
+            paths: store.replicated(PATHS_TREE, SCHEMA_VERSION),
         }
     }
 
@@ -65,11 +73,34 @@ impl DocumentTrees {
     /// When a record cannot be read.
     pub fn read(&self) -> Result<(Vec<DocumentRecord>, Vec<CollectionRecord>), StoreError> {
         let documents = self.documents.scan_prefix("").map(|record| Ok(record?.1));
-        let collections = self.collections.scan_prefix("").map(|record| Ok(record?.1));
-        Ok((
-            documents.collect::<Result<_, StoreError>>()?,
-            collections.collect::<Result<_, StoreError>>()?,
-        ))
+        let documents = documents.collect::<Result<_, StoreError>>()?;
+        Ok((documents, self.collections()?))
+    }
+
+    /// All collections, by name. Reads the disk.
+    ///
+    /// # Errors
+    /// When a record cannot be read.
+    pub fn collections(&self) -> Result<Vec<CollectionRecord>, StoreError> {
+        let collections = self.collections.scan_prefix("");
+        collections.map(|record| Ok(record?.1)).collect()
+    }
+
+    /// # Errors
+    /// When the record cannot be read.
+    pub fn collection(&self, name: &CollectionName) -> Result<Option<CollectionRecord>, StoreError> {
+        self.collections.get(name.as_str())
+    }
+
+    /// The present version of the path with this key.
+    ///
+    /// # Errors
+    /// When a record cannot be read.
+    pub fn present(&self, key: &str) -> Result<Option<DocumentRecord>, StoreError> {
+        match self.paths.get(key)?.unwrap_or_default().last() {
+            Some(id) => self.documents.get(&id.to_string()),
+            None => Ok(None),
+        }
     }
 
     /// Whether every document can be read: only then is it known which files are needed.
@@ -88,24 +119,66 @@ impl DocumentTrees {
         Ok(self.documents.get(&id.to_string())?.is_some())
     }
 
-    /// Writes a new document, and its collection if that is new.
+    /// Writes a new document, and its collection if that is new. `admit` decides on the collection as it is at the write, and
+    /// completes the document. Returns that, or the present version of its path if this has the same file.
     ///
     /// # Errors
-    /// When the write fails; a conflict when the collection was created at the same time.
+    /// When the document is not admitted, or the write fails.
     pub async fn add(
         &self,
         document: &DocumentRecord,
-        collection: Option<&CollectionRecord>,
-    ) -> Result<(), WriteError> {
-        let mut batch = RecordBatch::default();
-        if let Some(collection) = collection {
-            let key = collection.name.as_str();
-            self.collections.guard_into(&mut batch, key, None);
-            self.collections.put_into(&mut batch, key, collection)?;
+        admit: impl Fn(&mut DocumentRecord, &CollectionRecord) -> Result<(), DocumentError>,
+    ) -> Result<DocumentRecord, DocumentError> {
+        let add = |batch: &mut RecordBatch| -> Result<DocumentRecord, DocumentError> {
+            let (mut document, name) = (document.clone(), &document.collection);
+            if !name.is_personal() {
+                if let Some(known) = self.guarded_collection(batch, name)? {
+                    admit(&mut document, &known)?;
+                } else {
+                    let new = CollectionRecord::private(name.clone(), document.giver.clone());
+                    self.collections.put_into(batch, name.as_str(), &new)?;
+                }
+            }
+            if let Some(version) = &mut document.version {
+                let mut ids = self.guarded_versions(batch, &version.key)?;
+                version.number = match self.present(&version.key)? {
+                    Some(present) if present.file == document.file => return Ok(present),
+                    present => present
+                        .and_then(|present| present.version)
+                        .map_or(1, |known| known.number + 1),
+                };
+                self.replace(batch, &mut ids, document.id)?;
+                self.paths.put_into(batch, &version.key, &ids)?;
+            }
+            self.documents
+                .put_into(batch, &document.id.to_string(), &document)?;
+            Ok(document)
+        };
+        self.write_decided(add).await
+    }
+
+    /// Makes `new` the present one of these versions.
+    fn replace(
+        &self,
+        batch: &mut RecordBatch,
+        ids: &mut Vec<DocumentId>,
+        new: DocumentId,
+    ) -> Result<(), StoreError> {
+        let surplus = (ids.len() + 1).saturating_sub(VERSIONS_MAX);
+        for id in ids.drain(..surplus) {
+            self.documents.remove_into(batch, &id.to_string());
         }
-        self.documents
-            .put_into(&mut batch, &document.id.to_string(), document)?;
-        self.write(batch).await
+        for key in ids.iter().map(ToString::to_string) {
+            if let Some(mut known) = self.documents.get_versioned(&key)?
+                && let Some(version) = &mut known.value.version
+            {
+                version.replaced_by = Some(new);
+                self.documents.guard_into(batch, &key, Some(known.version));
+                self.documents.put_into(batch, &key, &known.value)?;
+            }
+        }
+        ids.push(new);
+        Ok(())
     }
 
     /// Sets the stage of a document, unless its encoding has changed since `read`. Returns whether the document still exists.
@@ -151,38 +224,50 @@ impl DocumentTrees {
         change: impl Fn(&mut DocumentRecord),
     ) -> Result<bool, WriteError> {
         let key = id.to_string();
-        let mut tries = CHANGE_TRIES;
-        loop {
+        let write = |batch: &mut RecordBatch| -> Result<bool, WriteError> {
             let Some(mut known) = self.documents.get_versioned(&key)? else {
                 return Ok(false);
             };
             let was_produced = known.value.is_produced();
             change(&mut known.value);
-            let mut batch = RecordBatch::default();
-            self.documents.guard_into(&mut batch, &key, Some(known.version));
+            self.documents.guard_into(batch, &key, Some(known.version));
             if was_produced && !known.value.is_produced() {
-                self.documents.remove_into(&mut batch, &key);
+                self.documents.remove_into(batch, &key);
             } else {
-                self.documents.put_into(&mut batch, &key, &known.value)?;
+                self.documents.put_into(batch, &key, &known.value)?;
             }
-            match self.write(batch).await {
-                Err(WriteError::Conflict(_)) if tries > 1 => tries -= 1,
-                written => return written.map(|()| true),
-            }
-        }
+            Ok(true)
+        };
+        self.write_decided(write).await
     }
 
-    /// Removes a document, and its collection if that becomes empty.
+    /// Removes a document with all its versions. `is_last`: whether its collection goes, too, unless that has readers or writers.
     ///
     /// # Errors
     /// When the write fails.
-    pub async fn remove(&self, id: DocumentId, emptied: Option<&CollectionName>) -> Result<(), WriteError> {
-        let mut batch = RecordBatch::default();
-        self.documents.remove_into(&mut batch, &id.to_string());
-        if let Some(name) = emptied {
-            self.collections.remove_into(&mut batch, name.as_str());
-        }
-        self.write(batch).await
+    pub async fn remove(&self, document: &DocumentRecord, is_last: bool) -> Result<(), WriteError> {
+        let remove = |batch: &mut RecordBatch| -> Result<(), WriteError> {
+            let mut ids = vec![document.id];
+            if let Some(version) = &document.version {
+                let versions = self.guarded_versions(batch, &version.key)?;
+                // Otherwise the path has gone to a new document meanwhile.
+                if versions.contains(&document.id) {
+                    ids = versions;
+                    self.paths.remove_into(batch, &version.key);
+                }
+            }
+            for id in ids {
+                self.documents.remove_into(batch, &id.to_string());
+            }
+            if is_last
+                && let Some(known) = self.guarded_collection(batch, &document.collection)?
+                && !known.has_named_rights()
+            {
+                self.collections.remove_into(batch, known.name.as_str());
+            }
+            Ok(())
+        };
+        self.write_decided(remove).await
     }
 
     /// Removes an expired document, unless its time was extended meanwhile.
@@ -201,15 +286,73 @@ impl DocumentTrees {
         self.write(batch).await
     }
 
-    /// Writes a collection.
+    /// Changes a collection, and returns it.
+    ///
+    /// # Errors
+    /// When there is no such collection, `change` refuses, or the write fails.
+    pub async fn change_collection(
+        &self,
+        name: &CollectionName,
+        change: impl Fn(&mut CollectionRecord) -> Result<(), DocumentError>,
+    ) -> Result<CollectionRecord, DocumentError> {
+        let write = |batch: &mut RecordBatch| -> Result<CollectionRecord, DocumentError> {
+            let known = self.guarded_collection(batch, name)?;
+            let mut known = known.ok_or_else(|| DocumentError::NoCollection(name.to_string()))?;
+            change(&mut known)?;
+            self.collections.put_into(batch, name.as_str(), &known)?;
+            Ok(known)
+        };
+        self.write_decided(write).await
+    }
+
+    /// Removes a closed collection with these documents in one write, unless it has changed since.
     ///
     /// # Errors
     /// When the write fails.
-    pub async fn put_collection(&self, collection: &CollectionRecord) -> Result<(), WriteError> {
-        let mut batch = RecordBatch::default();
-        self.collections
-            .put_into(&mut batch, collection.name.as_str(), collection)?;
-        self.write(batch).await
+    pub async fn remove_collection(
+        &self,
+        closed: &CollectionRecord,
+        documents: &[DocumentRecord],
+    ) -> Result<(), WriteError> {
+        let (mut batch, name) = (RecordBatch::default(), closed.name.as_str());
+        let version = self.collections.version_of(name, closed);
+        self.collections.guard_into(&mut batch, name, version);
+        self.collections.remove_into(&mut batch, name);
+        for document in documents {
+            self.documents.remove_into(&mut batch, &document.id.to_string());
+            if let Some(version) = document.version.as_ref().filter(|_| document.is_present()) {
+                self.paths.remove_into(&mut batch, &version.key);
+            }
+        }
+        self.store.write_whole(batch).await
+    }
+
+    /// Adds the changes of collections to a batch that renames a group. The caller guards the batch.
+    ///
+    /// # Errors
+    /// When a record cannot be read or written.
+    pub fn rename_group(&self, batch: &mut RecordBatch, old: &str, new: &str) -> Result<(), StoreError> {
+        let [old, new] = [old, new].map(|name| RuleCaller::Group(name.to_owned()));
+        for stored in self.collections()? {
+            // The batch may have renamed another group before.
+            let mut changes = batch.changes.iter();
+            let earlier =
+                changes.rfind(|change| change.tree == COLLECTIONS_TREE && change.key == stored.name.as_str());
+            let earlier = earlier.and_then(|change| change.value::<CollectionRecord>().ok().flatten());
+            let before = earlier.unwrap_or(stored);
+            let mut changed = before.clone();
+            changed.rename(&old, &new);
+            if changed != before {
+                self.collections
+                    .put_into(batch, changed.name.as_str(), &changed)?;
+            }
+        }
+        Ok(())
+    }
+
+    /// See [`Store::show_everywhere`].
+    pub async fn show_everywhere(&self) {
+        self.store.show_everywhere().await;
     }
 
     /// Waits until reads on this node show all acknowledged writes.
@@ -220,7 +363,48 @@ impl DocumentTrees {
         self.store.linearize(deadline).await
     }
 
+    /// A collection, which must not change before the batch is applied.
+    fn guarded_collection(
+        &self,
+        batch: &mut RecordBatch,
+        name: &CollectionName,
+    ) -> Result<Option<CollectionRecord>, StoreError> {
+        let known = self.collections.get_versioned(name.as_str())?;
+        let version = known.as_ref().map(|known| known.version);
+        self.collections.guard_into(batch, name.as_str(), version);
+        Ok(known.map(|known| known.value))
+    }
+
+    /// The versions of a path, which must not change before the batch is applied.
+    fn guarded_versions(&self, batch: &mut RecordBatch, key: &str) -> Result<Vec<DocumentId>, StoreError> {
+        let known = self.paths.get_versioned(key)?;
+        self.paths
+            .guard_into(batch, key, known.as_ref().map(|known| known.version));
+        Ok(known.map(|known| known.value).unwrap_or_default())
+    }
+
+    /// Writes the batch that `decide` fills, and decides again after a conflict.
+    async fn write_decided<T, E: From<WriteError>>(
+        &self,
+        decide: impl Fn(&mut RecordBatch) -> Result<T, E>,
+    ) -> Result<T, E> {
+        let mut tries = CHANGE_TRIES;
+        loop {
+            let mut batch = RecordBatch::default();
+            let decided = decide(&mut batch)?;
+            match self.write(batch).await {
+                Ok(()) => return Ok(decided),
+                Err(WriteError::Conflict(_)) if tries > 1 => tries -= 1,
+                Err(error) => return Err(error.into()),
+            }
+        }
+    }
+
     async fn write(&self, batch: RecordBatch) -> Result<(), WriteError> {
+        // Many versions with long notes do not fit into one entry of the log.
+        if batch.check().is_err() {
+            return Box::pin(self.store.write_whole(batch)).await;
+        }
         self.store
             .write_records(batch, Deadline::within(WRITE_WITHIN))
             .await

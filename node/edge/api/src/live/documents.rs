@@ -25,6 +25,8 @@ struct Follower {
     state: ApiState,
     principal: Principal,
     changes: watch::Receiver<()>,
+    /// Who joins or leaves a group gains or loses documents.
+    policy_changes: watch::Receiver<u64>,
     seen: HashMap<DocumentId, Document>,
     to_tell: VecDeque<Text>,
 }
@@ -32,11 +34,13 @@ struct Follower {
 /// Events from now on.
 pub fn events(state: &ApiState, principal: &Principal) -> impl Stream<Item = Text> + Send + use<> {
     let changes = state.documents.changes();
+    let policy_changes = state.access.policy().changes();
     let follower = Follower {
         seen: listed(state, principal),
         state: state.clone(),
         principal: principal.clone(),
         changes,
+        policy_changes,
         to_tell: VecDeque::new(),
     };
     stream::unfold(follower, |mut follower| async move {
@@ -44,9 +48,13 @@ pub fn events(state: &ApiState, principal: &Principal) -> impl Stream<Item = Tex
             if let Some(text) = follower.to_tell.pop_front() {
                 return Some((text, follower));
             }
-            follower.changes.changed().await.ok()?;
+            tokio::select! {
+                changed = follower.changes.changed() => changed.ok()?,
+                changed = follower.policy_changes.changed() => changed.ok()?,
+            }
             tokio::time::sleep(LOOK_EVERY).await;
             follower.changes.mark_unchanged();
+            follower.policy_changes.mark_unchanged();
             follower.look();
         }
     })

@@ -15,7 +15,7 @@ use troupe_protocol::{
     document::{
         Collection, CollectionList, CollectionName, CollectionPatch, Document, DocumentFileQuery, DocumentId,
         DocumentList, DocumentsQuery, FoundPassages, NewDocumentQuery, PassageList, PassagesQuery,
-        SimilarPictures, UploadCheckQuery,
+        RemoveCollectionQuery, SimilarPictures, UploadCheckQuery,
     },
     error::Code,
 };
@@ -39,11 +39,11 @@ pub fn routes() -> OpenApiRouter<ApiState> {
         .routes(routes!(show_passages))
         .routes(routes!(show_similar))
         .routes(routes!(list_collections))
-        .routes(routes!(change_collection))
+        .routes(routes!(change_collection, remove_collection))
 }
 
-/// Lists the caller's documents and those of shared collections, latest first. An administrator lists all users'
-/// documents with `all=true`.
+/// Lists the documents that the caller can read, latest first, without replaced versions. An administrator lists all
+/// users' documents with `all=true`.
 #[utoipa::path(
     get, path = "/api/v1/documents", tag = "documents", params(DocumentsQuery),
     responses((status = 200, body = DocumentList))
@@ -125,6 +125,7 @@ async fn add(
         name: query.name,
         media_type: media_type.and_then(|said| said.to_str().ok()).map(str::to_owned),
         encoding: query.encoding,
+        path: query.path,
         collection: query.collection.unwrap_or_default(),
         file: file.shared(),
         is_passing: false,
@@ -254,7 +255,7 @@ async fn show_document(
     Ok(Json(shown))
 }
 
-/// Deletes a document with its passages and search data.
+/// Deletes a document with all its versions, passages and search data.
 #[utoipa::path(
     delete, path = "/api/v1/documents/{id}", tag = "documents", params(("id" = DocumentId, Path)),
     responses((status = 204, description = "deleted"))
@@ -354,7 +355,7 @@ async fn show_similar(
     Ok(Json(SimilarPictures { pictures }))
 }
 
-/// Lists the collections that the caller can search, except `personal`, which every user has.
+/// Lists the collections that the caller can search or manages, except `personal`, which every user has.
 #[utoipa::path(
     get, path = "/api/v1/collections", tag = "documents", responses((status = 200, body = CollectionList))
 )]
@@ -364,7 +365,7 @@ async fn list_collections(State(state): State<ApiState>, caller: Caller) -> Json
     Json(CollectionList { collections })
 }
 
-/// Shares a collection with all users, or makes it private.
+/// Changes who can read and write a collection.
 #[utoipa::path(
     patch, path = "/api/v1/collections/{name}", tag = "documents", params(("name" = CollectionName, Path)),
     request_body = CollectionPatch, responses((status = 200, body = Collection))
@@ -375,22 +376,51 @@ async fn change_collection(
     ApiPath(name): ApiPath<String>,
     ApiJson(patch): ApiJson<CollectionPatch>,
 ) -> ApiResult<Json<Collection>> {
-    let name: CollectionName = name
-        .parse()
-        .map_err(|error| ApiError::new(Code::InvalidField, format!("{error}")))?;
+    let name = collection(&name)?;
     let action = match patch.shared {
-        true => "collection.share",
-        false => "collection.unshare",
+        Some(true) => "collection.share",
+        Some(false) => "collection.unshare",
+        None => "collection.change",
     };
     let audited = state.auditing(&caller, action, name.as_str());
+    // The patch may name a user or group that has just been added.
+    state.access.refresh().await;
     let changed = state
         .documents
-        .share(&name, patch.shared, &caller.principal)
+        .change_rights(&name, &patch, &caller.principal)
         .await;
     audited.ended(&changed);
     let mut changed = changed?;
     owners::name_users_of_collections(&state, [&mut changed]);
     Ok(Json(changed))
+}
+
+/// Removes a collection. One that has documents requires `with_documents=true`.
+#[utoipa::path(
+    delete, path = "/api/v1/collections/{name}", tag = "documents",
+    params(("name" = CollectionName, Path), RemoveCollectionQuery),
+    responses((status = 204, description = "removed"))
+)]
+async fn remove_collection(
+    State(state): State<ApiState>,
+    caller: Caller,
+    ApiPath(name): ApiPath<String>,
+    ApiQuery(query): ApiQuery<RemoveCollectionQuery>,
+) -> ApiResult<StatusCode> {
+    let name = collection(&name)?;
+    let audited = state.auditing(&caller, "collection.remove", name.as_str());
+    let removed = state
+        .documents
+        .remove_collection(&name, query.with_documents, &caller.principal)
+        .await;
+    audited.ended(&removed);
+    removed?;
+    Ok(StatusCode::NO_CONTENT)
+}
+
+fn collection(name: &str) -> ApiResult<CollectionName> {
+    name.parse()
+        .map_err(|error| ApiError::new(Code::InvalidField, format!("{error}")))
 }
 
 fn document(id: &str) -> ApiResult<DocumentId> {

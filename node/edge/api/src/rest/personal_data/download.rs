@@ -91,7 +91,9 @@ fn list(state: &ApiState, principal: &Principal) -> ApiResult<(Vec<Principal>, V
             parts.push(Part::Chat(chat, position));
         }
     }
-    parts.extend(documents_of(state, &identities)?.into_iter().map(Part::Document));
+    let mut documents = documents_of(state, &identities)?;
+    documents.retain(|id| !state.documents.is_withdrawn(*id, principal));
+    parts.extend(documents.into_iter().map(Part::Document));
     parts.push(Part::End);
     Ok((owners, parts))
 }

@@ -4,7 +4,6 @@ use std::time::Duration;
 
 use axum::{Json, extract::State};
 use troupe_assistant::conversation::ConversationError;
-use troupe_assistant::documents::DocumentError;
 use troupe_edge::{ApiPath, ApiResult, Caller};
 use troupe_policy::erasure::{self, Erasure};
 use troupe_protocol::access::{ErasedUser, Principal, Role, User};
@@ -13,7 +12,7 @@ use troupe_store::RecordBatch;
 use troupe_store::replicated::WRITE_WITHIN;
 use utoipa_axum::{router::OpenApiRouter, routes};
 
-use super::{documents_of, principal_of_key, records_of, subject};
+use super::{principal_of_key, records_of, subject};
 use crate::state::ApiState;
 
 /// The path of erasures, which take as long as the user's data requires.
@@ -32,8 +31,8 @@ pub(super) fn routes() -> OpenApiRouter<ApiState> {
 }
 
 /// Erases a user for good, also one that was removed earlier: keys, chats, documents, accounts at servers, private home folders
-/// and kept results. Audit entries and call records stay under a pseudonym. If several users have had the name, the path must
-/// have the ID. Repeat an interrupted request.
+/// and kept results. Audit entries, call records and the documents in collections that other people use stay under a pseudonym.
+/// If several users have had the name, the path must have the ID. Repeat an interrupted request.
 #[utoipa::path(
     post, path = "/api/v1/users/{name}/erasure", tag = "access", params(("name" = String, Path)),
     responses((status = 200, body = ErasedUser))
@@ -48,17 +47,12 @@ async fn erase_user(
     let (erasure, user) = subject::find(&state, &name).await?;
     let pseudonym = erasure.pseudonym();
     let audited = state.auditing(&caller, "person.erase", &pseudonym);
-    let erased = Box::pin(erase(&state, erasure, user, &caller.principal)).await;
+    let erased = Box::pin(erase(&state, erasure, user)).await;
     audited.ended(&erased.as_ref().map_err(|error| &error.problem().detail));
     Ok(Json(erased?))
 }
 
-async fn erase(
-    state: &ApiState,
-    mut erasure: Erasure,
-    user: Option<User>,
-    by: &Principal,
-) -> ApiResult<ErasedUser> {
+async fn erase(state: &ApiState, mut erasure: Erasure, user: Option<User>) -> ApiResult<ErasedUser> {
     // First, because it may be refused. A repeat finds the removed user in the audit log.
     if let Some(user) = &user {
         state.access.remove_user(&user.name).await?;
@@ -67,7 +61,9 @@ async fn erase(
     erasures.put(&key, &erasure).await?;
     let identities = erasure.identities();
     let chats = erase_chats(state, &erasure).await?;
-    let documents = erase_documents(state, &erasure, by).await?;
+    // The rights of the user end once the policy has lost the user.
+    state.access.refresh().await;
+    let (documents, kept_collections) = state.documents.erase(&identities, &erasure.pseudonym()).await?;
     let kept_results = state.guards.kept().erase(&identities).await?;
 
     let mut batch = RecordBatch::default();
@@ -79,11 +75,6 @@ async fn erase(
         for record in records_of(state, tree, pointer, &identities)? {
             record.remove_into(&mut batch);
         }
-    }
-    // These have documents of other users.
-    for mut collection in records_of(state, "document_collections", "/owner/identity", &identities)? {
-        collection.value["owner"]["name"] = erasure.pseudonym().into();
-        collection.put_into(&mut batch);
     }
     if !batch.is_empty() {
         state.store.write_whole(batch).await?;
@@ -98,6 +89,7 @@ async fn erase(
         pseudonym: erasure.pseudonym(),
         chats,
         documents,
+        kept_collections,
         accounts,
         kept_results,
         audit_entries,
@@ -125,17 +117,6 @@ async fn erase_chats(state: &ApiState, erasure: &Erasure) -> Result<usize, Conve
         }
     }
     Ok(count)
-}
-
-async fn erase_documents(state: &ApiState, erasure: &Erasure, by: &Principal) -> ApiResult<usize> {
-    let documents = documents_of(state, &erasure.identities())?;
-    for document in &documents {
-        let removed = state.documents.remove(*document, by).await;
-        if !matches!(removed, Err(DocumentError::NotFound(_))) {
-            removed?;
-        }
-    }
-    Ok(documents.len())
 }
 
 /// Waits for the nodes that are up. Returns the names of the nodes that still have local data.

@@ -1,0 +1,232 @@
+//! The rights and the removal of collections, and what the erasure of a person leaves of them.
+
+use std::collections::{BTreeSet, HashSet};
+use std::sync::Arc;
+
+use futures::future::BoxFuture;
+use troupe_protocol::access::Principal;
+use troupe_protocol::document::{Collection, CollectionName, CollectionPatch};
+use troupe_runtime::Deadline;
+
+use super::error::DocumentError;
+use super::handle::{DocumentsHandle, SHOWN_WITHIN};
+use super::record::{CollectionRecord, DocumentRecord, Giver};
+use super::view::View;
+
+impl DocumentsHandle {
+    /// The collections that the principal may search or manages, by name.
+    pub fn collections(&self, principal: &Principal) -> Vec<Collection> {
+        self.view().visible_collections(principal)
+    }
+
+    /// Whether the principal knows of this collection, and it has no documents.
+    pub(super) fn is_empty(&self, name: &CollectionName, principal: &Principal) -> bool {
+        let known = self.collections(principal);
+        known
+            .iter()
+            .any(|known| known.name == *name && known.documents == 0)
+    }
+
+    /// Changes the readers and writers of a collection. When this returns, the change holds on all nodes that respond.
+    ///
+    /// # Errors
+    /// When the principal cannot see the collection or does not manage it, or the change is refused.
+    pub async fn change_rights(
+        &self,
+        name: &CollectionName,
+        patch: &CollectionPatch,
+        principal: &Principal,
+    ) -> Result<Collection, DocumentError> {
+        if name.is_personal() {
+            return Err(DocumentError::NotToBeShared);
+        }
+        let change = |known: &mut CollectionRecord| -> Result<(), DocumentError> {
+            self.check_manager(known, principal)?;
+            known.apply(patch, &self.view().policy.load())?;
+            if known.has_named_rights() {
+                self.refuse_earlier_release("check readers and writers")?;
+            }
+            Ok(())
+        };
+        self.catch_up().await;
+        let changed = self.shared.tools.trees.change_collection(name, change).await?;
+        self.show_rights().await;
+        // Not looked up in the view: an administrator no longer sees another owner's collection once it is private.
+        let view = self.view();
+        let policy = view.policy.load_full();
+        Ok(changed.shown(view.count_in(name), principal, &policy))
+    }
+
+    /// Removes a collection, and its documents with all their versions, in one write.
+    ///
+    /// # Errors
+    /// When the principal cannot see the collection or does not manage it, or it has documents that are to stay.
+    pub async fn remove_collection(
+        &self,
+        name: &CollectionName,
+        with_documents: bool,
+        principal: &Principal,
+    ) -> Result<(), DocumentError> {
+        if name.is_personal() {
+            return Err(DocumentError::NotToBeRemoved);
+        }
+        self.refuse_earlier_release("remove collections")?;
+        let check = |known: &CollectionRecord| -> Result<(), DocumentError> {
+            self.check_manager(known, principal)?;
+            match with_documents || self.view().count_in(name) == 0 {
+                true => Ok(()),
+                false => Err(DocumentError::NotEmpty(name.clone())),
+            }
+        };
+        self.catch_up().await;
+        self.close_and_remove(name, with_documents, check).await?;
+        self.show_rights().await;
+        Ok(())
+    }
+
+    async fn close_and_remove(
+        &self,
+        name: &CollectionName,
+        with_documents: bool,
+        check: impl Fn(&CollectionRecord) -> Result<(), DocumentError>,
+    ) -> Result<(), DocumentError> {
+        let trees = &self.shared.tools.trees;
+        let close = |known: &mut CollectionRecord| -> Result<(), DocumentError> {
+            known.is_closed = true;
+            check(known)
+        };
+        let closed = trees.change_collection(name, close).await?;
+        // This node now has every document that the collection will ever get.
+        let (mut documents, _) = trees.read()?;
+        documents.retain(|document| document.collection == *name);
+        if with_documents || documents.is_empty() {
+            return Ok(trees.remove_collection(&closed, &documents).await?);
+        }
+        let open = |known: &mut CollectionRecord| -> Result<(), DocumentError> {
+            known.is_closed = false;
+            Ok(())
+        };
+        trees.change_collection(name, open).await?;
+        Err(DocumentError::NotEmpty(name.clone()))
+    }
+
+    /// Erases the documents of a removed user. Those in collections that other people own or read stay under the pseudonym, and
+    /// administrators manage such collections of the user. Returns the number of removed documents, and the collections that stay.
+    ///
+    /// # Errors
+    /// When a write fails. The erasure can be repeated.
+    pub async fn erase(
+        &self,
+        identities: &[String],
+        pseudonym: &str,
+    ) -> Result<(usize, Vec<String>), DocumentError> {
+        let (trees, policy) = (&self.shared.tools.trees, self.view().policy.load_full());
+        let is_erased = |giver: &Giver| identities.iter().any(|identity| identity == giver.identity());
+        let forget = |known: &mut CollectionRecord| -> Result<(), DocumentError> {
+            known.renew_rights(&policy);
+            if is_erased(&known.owner) {
+                pseudonym.clone_into(&mut known.owner.name);
+                known.is_orphaned = true;
+            }
+            Ok(())
+        };
+        let (documents, collections) = trees.read()?;
+        let (mut of_others, mut private, mut kept) = (HashSet::new(), Vec::new(), BTreeSet::new());
+        for known in collections {
+            let mut changed = known.clone();
+            forget(&mut changed)?;
+            if changed != known {
+                trees.change_collection(&known.name, forget).await?;
+            }
+            if is_erased(&known.owner) {
+                if changed.is_private() {
+                    private.push(known.name);
+                    continue;
+                }
+                kept.insert(known.name.to_string());
+            }
+            of_others.insert(known.name);
+        }
+        let mut removed = 0;
+        for document in &documents {
+            if !is_erased(&document.giver) {
+                continue;
+            }
+            if of_others.contains(&document.collection) {
+                let rename = |record: &mut DocumentRecord| pseudonym.clone_into(&mut record.giver.name);
+                trees.change(document.id, rename).await?;
+                kept.insert(document.collection.to_string());
+            } else {
+                trees.remove(document, false).await?;
+                removed += usize::from(document.is_present());
+            }
+        }
+        for name in private {
+            match self
+                .close_and_remove(&name, false, |_: &CollectionRecord| Ok(()))
+                .await
+            {
+                // Other people have added these documents.
+                Err(DocumentError::NotEmpty(_)) => {
+                    kept.insert(name.to_string());
+                }
+                outcome => outcome?,
+            }
+        }
+        self.show_rights().await;
+        Ok((removed, kept.into_iter().collect()))
+    }
+
+    fn check_manager(&self, known: &CollectionRecord, principal: &Principal) -> Result<(), DocumentError> {
+        let policy = self.view().policy.load_full();
+        if !known.shows_to(principal, &policy) {
+            return Err(DocumentError::NoCollection(known.name.to_string()));
+        }
+        match known.is_managed_by(principal) {
+            true => Ok(()),
+            false => Err(DocumentError::NotManaged(known.name.clone())),
+        }
+    }
+
+    /// Waits for a collection that another node has just created or changed.
+    async fn catch_up(&self) {
+        // Without a majority, the write that follows gives the reason.
+        let _ = self
+            .shared
+            .tools
+            .trees
+            .linearize(Deadline::within(SHOWN_WITHIN))
+            .await;
+    }
+
+    /// Waits until all nodes follow the rights that this node has stored.
+    async fn show_rights(&self) {
+        self.follow_rights().await;
+        self.shared.tools.trees.show_everywhere().await;
+    }
+
+    /// Waits until the view has the stored collections.
+    async fn follow_rights(&self) {
+        let is_current = |view: &View| {
+            let stored = self.shared.tools.trees.collections();
+            stored.is_ok_and(|stored| view.collections.values().eq(&stored))
+        };
+        self.shown(is_current).await;
+    }
+
+    /// Has this node confirm the change of another node only when it follows the changed rights.
+    pub(super) fn confirm_rights(&self) {
+        // Weak, because the context holds the cluster.
+        let shared = Arc::downgrade(&self.shared);
+        let refresh = move || -> BoxFuture<'static, ()> {
+            let shared = shared.upgrade();
+            Box::pin(async move {
+                if let Some(shared) = shared {
+                    let documents = DocumentsHandle { shared };
+                    documents.follow_rights().await;
+                }
+            })
+        };
+        self.shared.cluster.refresh_with(Arc::new(refresh));
+    }
+}

@@ -1,0 +1,215 @@
+//! A collection, and who may do what with it. Pure.
+
+use std::collections::HashSet;
+
+use serde::{Deserialize, Serialize};
+use troupe_policy::{PinnedCaller, Policy};
+use troupe_protocol::access::{InvalidCaller, Principal, Role, RuleCaller};
+use troupe_protocol::document::{Collection, CollectionName, CollectionPatch};
+
+use super::Giver;
+
+/// Readers and writers of one collection. An audit entry has room for about so many.
+const RIGHTS_MAX: usize = 32;
+
+/// What a principal may do with the documents of a collection.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Right {
+    Nothing,
+    Read,
+    Write,
+}
+
+/// Why a change of rights is refused.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+pub enum RightsFault {
+    #[error(transparent)]
+    Invalid(#[from] InvalidCaller),
+    #[error("`{0}` does not exist; check the name")]
+    Unknown(RuleCaller),
+    #[error("`{0}` is named twice; a caller has one right")]
+    Twice(RuleCaller),
+    #[error("`{0}` is neither a reader nor a writer of this collection")]
+    NotHeld(RuleCaller),
+    #[error(
+        "`{0}` is restricted, and cannot write to the collections of others; use a key without restrictions"
+    )]
+    Restricted(RuleCaller),
+    #[error("a collection can have at most {RIGHTS_MAX} readers and writers; use groups")]
+    TooMany,
+}
+
+/// A collection other than the personal one.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct CollectionRecord {
+    pub name: CollectionName,
+    pub owner: Giver,
+    /// Whether `everyone` is a reader.
+    pub shared: bool,
+    /// The other readers.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub readers: Vec<PinnedCaller>,
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub writers: Vec<PinnedCaller>,
+    /// Whether the owner has been erased.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_orphaned: bool,
+    /// Whether its removal has begun. It then takes no documents, which would outlive it.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_closed: bool,
+}
+
+impl CollectionRecord {
+    pub fn private(name: CollectionName, owner: Giver) -> Self {
+        Self {
+            name,
+            owner,
+            shared: false,
+            readers: Vec::new(),
+            writers: Vec::new(),
+            is_orphaned: false,
+            is_closed: false,
+        }
+    }
+
+    /// Whether it has rights that release 0.3 does not know.
+    pub fn has_named_rights(&self) -> bool {
+        !self.readers.is_empty() || !self.writers.is_empty()
+    }
+
+    pub fn is_private(&self) -> bool {
+        !self.shared && !self.has_named_rights()
+    }
+
+    /// No role makes a reader, but an administrator who reads may also write.
+    pub fn right_of(&self, principal: &Principal, policy: &Policy) -> Right {
+        let caller = policy.caller(principal);
+        let is_writer = policy.is_among(&caller, &self.writers);
+        let is_reader = is_writer
+            || self.shared
+            || principal.has_identity(self.owner.identity())
+            || policy.is_among(&caller, &self.readers);
+        let writes = match principal.is_restricted {
+            true => self.shared && principal.may(Role::Admin),
+            false => is_writer || (is_reader && principal.may(Role::Admin)),
+        };
+        if writes || self.owner.is(principal) {
+            Right::Write
+        } else if is_reader {
+            Right::Read
+        } else {
+            Right::Nothing
+        }
+    }
+
+    /// Whether the principal may change the rights and remove the collection: the owner, and administrators unless it is the
+    /// owner's private one.
+    pub fn is_managed_by(&self, principal: &Principal) -> bool {
+        self.owner.is(principal) || (principal.may(Role::Admin) && (self.is_orphaned || !self.is_private()))
+    }
+
+    /// Whether the principal may know of it.
+    pub fn shows_to(&self, principal: &Principal, policy: &Policy) -> bool {
+        if principal.is_restricted && !principal.calls_document_tool {
+            return self.owner.is(principal);
+        }
+        self.is_managed_by(principal) || self.right_of(principal, policy) >= Right::Read
+    }
+
+    /// Gives readers and writers their present names, and forgets those that have been removed.
+    pub fn renew_rights(&mut self, policy: &Policy) {
+        for list in [&mut self.readers, &mut self.writers] {
+            *list = list.iter().filter_map(|pinned| policy.present(pinned)).collect();
+        }
+    }
+
+    /// Follows a caller to a new name. A right under that name is left from a removed caller.
+    pub fn rename(&mut self, old: &RuleCaller, new: &RuleCaller) {
+        self.withdraw(new);
+        for pinned in self.readers.iter_mut().chain(&mut self.writers) {
+            if pinned.caller == *old {
+                pinned.caller = new.clone();
+            }
+        }
+    }
+
+    /// # Errors
+    /// When a part of the patch is refused. The record is then of no use.
+    pub fn apply(&mut self, patch: &CollectionPatch, policy: &Policy) -> Result<(), RightsFault> {
+        self.renew_rights(policy);
+        let mut named = HashSet::new();
+        if let Some(shared) = patch.shared {
+            named.insert(RuleCaller::Everyone);
+            self.withdraw(&RuleCaller::Everyone);
+            self.shared = shared;
+        }
+        let changes = [
+            (&patch.remove, Right::Nothing),
+            (&patch.add_readers, Right::Read),
+            (&patch.add_writers, Right::Write),
+        ];
+        for (callers, right) in changes {
+            for caller in callers {
+                let caller: RuleCaller = caller.parse()?;
+                if !named.insert(caller.clone()) {
+                    return Err(RightsFault::Twice(caller));
+                }
+                self.set(caller, right, policy)?;
+            }
+        }
+        Ok(())
+    }
+
+    fn set(&mut self, caller: RuleCaller, right: Right, policy: &Policy) -> Result<(), RightsFault> {
+        let was_held = self.withdraw(&caller);
+        match (right, policy.pin(caller.clone())) {
+            (Right::Nothing, _) if was_held => {}
+            (Right::Nothing, _) => return Err(RightsFault::NotHeld(caller)),
+            (_, None) => return Err(RightsFault::Unknown(caller)),
+            (Right::Read, _) if caller == RuleCaller::Everyone => self.shared = true,
+            _ if self.readers.len() + self.writers.len() >= RIGHTS_MAX => return Err(RightsFault::TooMany),
+            (Right::Read, Some(pinned)) => self.readers.push(pinned),
+            (Right::Write, Some(pinned)) if policy.is_restricted(&pinned) => {
+                return Err(RightsFault::Restricted(caller));
+            }
+            (Right::Write, Some(pinned)) => self.writers.push(pinned),
+        }
+        Ok(())
+    }
+
+    /// Returns whether the caller had a right.
+    fn withdraw(&mut self, caller: &RuleCaller) -> bool {
+        let was_shared = *caller == RuleCaller::Everyone && std::mem::take(&mut self.shared);
+        let before = self.readers.len() + self.writers.len();
+        self.readers.retain(|pinned| pinned.caller != *caller);
+        self.writers.retain(|pinned| pinned.caller != *caller);
+        was_shared || self.readers.len() + self.writers.len() < before
+    }
+
+    /// As the API returns it to the principal, without the user.
+    pub fn shown(&self, documents: u32, principal: &Principal, policy: &Policy) -> Collection {
+        let may_manage = self.is_managed_by(principal);
+        let names = |list: &[PinnedCaller]| -> Vec<String> {
+            let present = list.iter().filter_map(|pinned| policy.present(pinned));
+            present.map(|pinned| pinned.caller.to_string()).collect()
+        };
+        let (mut readers, mut writers) = (Vec::new(), Vec::new());
+        if may_manage {
+            readers.extend(self.shared.then(|| RuleCaller::Everyone.to_string()));
+            readers.extend(names(&self.readers));
+            writers.extend(names(&self.writers));
+        }
+        let is_everyone = |pinned: &PinnedCaller| pinned.caller == RuleCaller::Everyone;
+        Collection {
+            name: self.name.clone(),
+            owner: self.owner.name.clone(),
+            user: None,
+            shared: self.shared || self.writers.iter().any(is_everyone),
+            readers,
+            writers,
+            may_write: self.right_of(principal, policy) == Right::Write,
+            may_manage,
+            documents,
+        }
+    }
+}
