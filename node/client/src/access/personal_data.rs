@@ -68,6 +68,12 @@ fn in_words(name: &str, erased: &ErasedUser) -> String {
         ),
         STAYS.to_owned(),
     ];
+    for name in &erased.kept_collections {
+        lines.push(format!(
+            "The collection {name} stays, because other people use it. What the user added to it stays under the pseudonym; see \
+             `troupe document list --all --collection {name}`."
+        ));
+    }
     for node in &erased.unfinished_nodes {
         lines.push(format!(
             "Not finished: node {node} still has call records, audit entries or home folders of the user. It erases them by itself \
