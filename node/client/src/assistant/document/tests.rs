@@ -2,6 +2,7 @@
 
 #![allow(clippy::unwrap_used)]
 
+use super::collection::collections_in_words;
 use super::*;
 
 fn document(number: u8, name: &str) -> Document {
@@ -56,4 +57,21 @@ fn documents_are_found_by_name() {
     assert!(missing.contains("troupe document list"), "{missing}");
     let ambiguous = find(&documents, "b.txt").unwrap_err().to_string();
     assert!(ambiguous.contains(&documents[2].id.to_string()), "{ambiguous}");
+}
+
+#[test]
+fn a_path_has_precedence_over_a_name() {
+    let mut documents = [1, 2, 3].map(|number| document(number, "a.txt"));
+    for (document, path) in documents
+        .iter_mut()
+        .zip(["a.txt", "old/a.txt", "B\u{fc}ro/a.txt"])
+    {
+        document.path = Some(path.to_owned());
+    }
+    for (name, number) in [("a.txt", 0), ("old/a.txt", 1), ("Bu\u{308}ro/a.txt", 2)] {
+        assert_eq!(find(&documents, name).unwrap(), documents[number].id);
+    }
+    assert_eq!(find(&documents[1..2], "a.txt").unwrap(), documents[1].id);
+    let ambiguous = find(&documents[1..], "a.txt").unwrap_err().to_string();
+    assert!(ambiguous.contains("old/a.txt"), "{ambiguous}");
 }

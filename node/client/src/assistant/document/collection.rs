@@ -1,0 +1,108 @@
+//! `troupe document collection`
+
+use clap::Args;
+use serde_json::Value;
+use troupe_protocol::document::{Collection, CollectionList, CollectionPatch};
+
+use super::words::owner;
+use crate::client::Client;
+use crate::error::CliError;
+use crate::output::{Output, Table};
+
+#[derive(Debug, Args)]
+pub struct CollectionArgs {
+    /// Name of the collection [default: list all collections].
+    name: Option<String>,
+    /// Let everyone read the documents in the collection.
+    #[arg(long, requires = "name", conflicts_with = "unshare")]
+    share: bool,
+    /// Undo --share. Other readers and writers keep their rights.
+    #[arg(long, requires = "name")]
+    unshare: bool,
+    /// Let WHO read the documents; can be repeated.
+    #[arg(long, requires = "name", value_name = "WHO")]
+    reader: Vec<String>,
+    /// Let WHO read, add, replace and remove documents; can be repeated.
+    #[arg(long, requires = "name", value_name = "WHO")]
+    writer: Vec<String>,
+    /// Take the right of WHO away; can be repeated.
+    #[arg(long, requires = "name", value_name = "WHO")]
+    withdraw: Vec<String>,
+    /// Remove the collection, which must be empty.
+    #[arg(long, requires = "name", conflicts_with_all = ["share", "unshare", "reader", "writer", "withdraw"])]
+    remove: bool,
+    /// With --remove: remove the documents of the collection, too.
+    #[arg(long, requires = "remove", conflicts_with_all = ["share", "unshare", "reader", "writer", "withdraw"])]
+    with_documents: bool,
+}
+
+pub(super) async fn run(client: &Client, args: CollectionArgs, output: Output) -> Result<(), CliError> {
+    let patch = CollectionPatch {
+        shared: (args.share || args.unshare).then_some(args.share),
+        add_readers: args.reader,
+        add_writers: args.writer,
+        remove: args.withdraw,
+    };
+    match args.name {
+        Some(name) if args.remove => {
+            let query = [("with_documents", args.with_documents.to_string())];
+            let answer = client.delete_with(&["collections", &name], &query).await?;
+            output.show(answer, |_: Value| format!("removed {name}"))
+        }
+        Some(name) if patch != CollectionPatch::default() => {
+            let changed = client.patch(&["collections", &name], &patch).await?;
+            output.show(changed, |collection: Collection| rights_in_words(&collection))
+        }
+        name => output.show(
+            client.get(&["collections"], &[]).await?,
+            |mut list: CollectionList| {
+                list.collections
+                    .retain(|known| name.as_ref().is_none_or(|name| known.name.as_str() == name));
+                collections_in_words(&list)
+            },
+        ),
+    }
+}
+
+fn rights_in_words(collection: &Collection) -> String {
+    let name = &collection.name;
+    let mut lines = Vec::new();
+    if collection.shared {
+        lines.push(format!("Everyone can now read the documents in {name}."));
+    }
+    for (right, callers) in [("Readers", &collection.readers), ("Writers", &collection.writers)] {
+        let is_said = right == "Readers" && *callers == ["everyone"];
+        if !callers.is_empty() && !is_said {
+            lines.push(format!("{right} of {name}: {}", callers.join(", ")));
+        }
+    }
+    if lines.is_empty() {
+        let owner = owner(collection.user.as_ref(), &collection.owner);
+        return format!("{name} is private again. Its owner is {owner}.");
+    }
+    lines.join("\n")
+}
+
+pub(super) fn collections_in_words(list: &CollectionList) -> String {
+    let mut table = Table::new(&["name", "owner", "documents", "readable by", "writable by"]);
+    for collection in &list.collections {
+        // Only those who manage a collection see the rights of others.
+        let known = if collection.may_manage { "owner" } else { "you" };
+        let named = |callers: &[String], otherwise: &str| match callers {
+            [] => otherwise.to_owned(),
+            callers => callers.join(", "),
+        };
+        let readers = [collection.readers.as_slice(), collection.writers.as_slice()].concat();
+        table.whole_row([
+            collection.name.to_string(),
+            owner(collection.user.as_ref(), &collection.owner),
+            collection.documents.to_string(),
+            named(&readers, if collection.shared { "everyone" } else { known }),
+            named(
+                &collection.writers,
+                if collection.may_write { known } else { "-" },
+            ),
+        ]);
+    }
+    table.or("no collections; create one with `troupe document add FILE --collection NAME`")
+}

@@ -1,0 +1,132 @@
+//! Documents and passages as text.
+
+use std::fmt::Write;
+
+use serde_json::{Value, json};
+use troupe_protocol::document::{
+    Document, DocumentList, FoundPassages, PassageList, SimilarPicture, SimilarPictures,
+};
+
+use crate::output::{Table, ago, or_dash, shortened};
+
+/// Longest excerpt of a passage, in characters.
+const PASSAGE_CHARS: usize = 400;
+
+/// The path of a document, or its name if it has no path.
+pub(super) fn label(document: &Document) -> &str {
+    document.path.as_deref().unwrap_or(&document.name)
+}
+
+pub(super) fn in_words(list: DocumentList) -> String {
+    table(&list, false)
+}
+
+pub(super) fn table(list: &DocumentList, with_owners: bool) -> String {
+    let mut headings = vec![
+        "id",
+        "name",
+        "version",
+        "collection",
+        "status",
+        "pages",
+        "passages",
+        "added",
+    ];
+    headings.extend(with_owners.then_some("owner"));
+    let mut table = Table::new(&headings);
+    for document in &list.documents {
+        let status = match &document.problem {
+            Some(problem) => format!("{}: {}", document.status, shortened(&problem.detail, 80)),
+            None => document.status.to_string(),
+        };
+        let cells = [
+            document.id.to_string(),
+            shortened(label(document), if document.path.is_some() { 100 } else { 40 }),
+            document.version.to_string(),
+            document.collection.to_string(),
+            status,
+            or_dash(document.pages),
+            document.passages.to_string(),
+            ago(document.created_at),
+        ];
+        let owner = with_owners.then(|| owner(document.user.as_ref(), &document.owner));
+        table.row(cells.into_iter().chain(owner));
+    }
+    table.or("no documents; add one with `troupe document add FILE`")
+}
+
+/// The user who owns something, or the key if that belongs to no user.
+pub(super) fn owner(user: Option<&String>, key: &str) -> String {
+    user.map_or(key, String::as_str).to_owned()
+}
+
+pub(super) fn found_in_words(found: FoundPassages) -> String {
+    let mut text = String::new();
+    for found in &found.passages {
+        let passage = &found.passage;
+        let page = passage
+            .page
+            .map_or_else(String::new, |page| format!(", page {page}"));
+        let heading = passage
+            .heading
+            .as_deref()
+            .map_or_else(String::new, |heading| format!(" ({heading})"));
+        let _ = writeln!(
+            text,
+            "{:.2}  {}{page}{heading}  [{}]",
+            found.score, found.name, passage.document_id
+        );
+        let _ = writeln!(text, "{}\n", beginning(&passage.text));
+    }
+    if text.is_empty() {
+        return "nothing found".to_owned();
+    }
+    text
+}
+
+pub(super) fn similar_in_words(similar: SimilarPictures) -> String {
+    let mut table = Table::new(&["similarity", "id", "name", "collection"]);
+    for SimilarPicture { document, likeness } in &similar.pictures {
+        table.row([
+            format!("{likeness:.2}"),
+            document.id.to_string(),
+            shortened(label(document), 40),
+            document.collection.to_string(),
+        ]);
+    }
+    table.or("no similar images")
+}
+
+pub(super) fn one_in_words(shown: &Value) -> String {
+    let document = serde_json::from_value::<Document>(shown["document"].clone());
+    let passages = serde_json::from_value::<PassageList>(json!({ "passages": shown["passages"] }));
+    let (Ok(document), Ok(list)) = (document, passages) else {
+        return format!("{shown:#}");
+    };
+    let encoding = document.encoding.iter().map(|name| format!("Encoding: {name}"));
+    let replaced = document
+        .replaced_by
+        .iter()
+        .map(|id| format!("This version was replaced by {id}."));
+    let notes: Vec<String> = replaced.chain(encoding).chain(document.notes.clone()).collect();
+    let mut text = in_words(DocumentList {
+        documents: vec![document],
+    });
+    if !notes.is_empty() {
+        let _ = writeln!(text, "\n{}", notes.join("\n"));
+    }
+    for passage in list.passages.iter().take(5) {
+        let page = passage
+            .page
+            .map_or_else(String::new, |page| format!(" (page {page})"));
+        let _ = writeln!(text, "\n{}{page}: {}", passage.number, beginning(&passage.text));
+    }
+    text
+}
+
+fn beginning(text: &str) -> String {
+    shortened(
+        &text.split_whitespace().collect::<Vec<_>>().join(" "),
+        PASSAGE_CHARS,
+    )
+}
