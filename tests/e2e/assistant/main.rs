@@ -10,6 +10,7 @@ mod general_tools;
 mod index;
 mod jobs;
 mod language_model;
+mod library;
 mod model_loop;
 mod models;
 mod openai_api;
