@@ -44,6 +44,7 @@ export type { ClusterEvent } from "./wire/ClusterEvent";
 export type { ClusterEventPage } from "./wire/ClusterEventPage";
 export type { ClusterStatus } from "./wire/ClusterStatus";
 export type { Collection } from "./wire/Collection";
+export type { CollectionPatch } from "./wire/CollectionPatch";
 export type { ConnectLanguageModel } from "./wire/ConnectLanguageModel";
 export type { Consent } from "./wire/Consent";
 export type { ConsentAnswer } from "./wire/ConsentAnswer";

@@ -22,6 +22,22 @@ user?: string,
  */
 shared: boolean, 
 /**
+ * Who can search the collection.
+ */
+readers: Array<string>, 
+/**
+ * Who can also add, replace and remove documents.
+ */
+writers: Array<string>, 
+/**
+ * Whether the caller can add, replace and remove documents.
+ */
+may_write: boolean, 
+/**
+ * Whether the caller can change the rights and remove the collection.
+ */
+may_manage: boolean, 
+/**
  * Number of documents.
  */
 documents: number, };

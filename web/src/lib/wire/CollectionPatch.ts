@@ -7,4 +7,16 @@ export type CollectionPatch = {
 /**
  * Whether all users can search the collection.
  */
-shared: boolean, };
+shared?: boolean, 
+/**
+ * Callers who can search the collection from now on.
+ */
+add_readers?: Array<string>, 
+/**
+ * Callers who can also add, replace and remove documents from now on.
+ */
+add_writers?: Array<string>, 
+/**
+ * Callers who lose their right.
+ */
+remove?: Array<string>, };

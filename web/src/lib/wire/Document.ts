@@ -15,6 +15,22 @@ id: string,
  */
 name: string, 
 /**
+ * Path in the collection, such as `2024/report.pdf`; absent if the upload gave none.
+ */
+path?: string, 
+/**
+ * Number of the version, from 1. An upload to the same path is the next version, and has its own ID.
+ */
+version: number, 
+/**
+ * ID of the present version; absent if this is the present version.
+ */
+replaced_by?: string, 
+/**
+ * SHA-256 hash of the file, in hexadecimal.
+ */
+sha256: string, 
+/**
  * Media type, such as `application/pdf`.
  */
 media_type: string, 
