@@ -1,6 +1,6 @@
 // The library of documents over HTTP.
 import { here } from "$lib/address";
-import { del, get, path, problemOf, ProblemError, withQuery } from "$lib/api";
+import { del, get, path, problemOf, ProblemError, request, withQuery } from "$lib/api";
 import type { Collection, Document, FoundPassage, Passage, SimilarPicture } from "$lib/types";
 
 /** File types in the file dialog. The node decides by the content. */
@@ -48,12 +48,16 @@ export function fileUrl(id: string): string {
   return here(`/api/v1${path`/documents/${id}/file`}`);
 }
 
+export async function fileBytes(id: string, signal?: AbortSignal): Promise<ArrayBuffer> {
+  return (await request("GET", path`/api/v1/documents/${id}/file`, undefined, { signal, headers: { accept: "*/*" } })).arrayBuffer();
+}
+
 /** Uploads a file. `onprogress` receives the progress, 0 to 1, which `fetch` does not report. */
-export async function upload(file: File, onprogress: (share: number) => void, signal: AbortSignal): Promise<Document> {
+export async function upload(file: File, onprogress: (share: number) => void, signal: AbortSignal, collection?: string): Promise<Document> {
   await get("/documents/check", { name: file.name, size_bytes: file.size }, { signal });
   return new Promise((resolve, reject) => {
     const request = new XMLHttpRequest();
-    request.open("POST", withQuery(here("/api/v1/documents"), { name: file.name }));
+    request.open("POST", withQuery(here("/api/v1/documents"), { name: file.name, collection }));
     request.setRequestHeader("accept", "application/json");
     request.setRequestHeader("content-type", file.type || "application/octet-stream");
     request.upload.onprogress = ({ loaded, total }) => onprogress(total ? loaded / total : 0);
