@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { truncateSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
-import { assertAccessibleInBothThemes, assertNoComplaints, launch, loggedIn, screenshot } from "./support/browser.js";
+import { assertAccessibleInBothThemes, assertAccessibleOnAllScreens, assertNoComplaints, launch, loggedIn, open, screenshot } from "./support/browser.js";
 import { longTest } from "./support/long.js";
 import { PICTURES, TroupeNode, assertEventually, whyAbsent } from "./support/node.js";
 
@@ -132,6 +132,99 @@ test("a shared document shows its owner, and others cannot delete it", async () 
   await shared.getByRole("link", { name: "staff-handbook.txt" }).click();
   await page.getByText("Shared with everyone, collection staff").waitFor();
   assertNoComplaints(page, "shared documents");
+});
+
+/** Runs in the page: the share of dark pixels below each mark of a drawn page. */
+function inkBelowMarks(drawn) {
+  const canvas = drawn.querySelector("canvas");
+  const frame = canvas.getBoundingClientRect();
+  const copy = new OffscreenCanvas(canvas.width, canvas.height).getContext("2d", { willReadFrequently: true });
+  copy.drawImage(canvas, 0, 0);
+  return [...drawn.querySelectorAll("rect")].map((mark) => {
+    const { x, y, width, height } = mark.getBoundingClientRect();
+    const { data } = copy.getImageData(...[x - frame.x, y - frame.y, width, height].map((px) => (px * canvas.width) / frame.width));
+    return data.filter((value, index) => index % 4 === 0 && value < 128).length / (data.length / 4);
+  });
+}
+
+test("a passage of a PDF file is marked on its page, and pdf.js is loaded only then", async () => {
+  const printer = await open(browser);
+  await printer.setContent(`<p>The harbour opens at six.<p style="break-before: page; padding: 300px 100px">The ferry to Ostend costs 48 euros.`);
+  const pdf = file("tariff.pdf", await printer.pdf(), "application/pdf");
+  const page = await loggedIn(browser, node);
+  await addToLibrary(page, pdf);
+  await page.getByRole("row", { name: /tariff\.pdf/ }).getByText("ready").waitFor();
+  await page.getByLabel("Search in all documents").fill("ferry to Ostend");
+  const found = page.getByRole("region", { name: "Found passages" }).getByText(/48 euros/);
+  await found.waitFor();
+  const hasPdfjs = () => page.evaluate(() => performance.getEntriesByType("resource").some(({ name }) => name.includes("/assets/pdf")));
+  assert.equal(await hasPdfjs(), false);
+  await found.click();
+  const dialog = page.getByRole("dialog", { name: "tariff.pdf" });
+  await dialog.getByText("Page 2. The passage is marked.").waitFor();
+  assert.equal(await hasPdfjs(), true);
+  await assertAccessibleOnAllScreens(page, "cited-page");
+  const ink = await dialog.getByRole("img", { name: "Page 2" }).evaluate(inkBelowMarks);
+  assert.ok(ink.length > 0 && ink.every((share) => share > 0.03 && share < 0.5), `the marks are not on text: ${ink}`);
+  await dialog.getByRole("button", { name: "Show text" }).click();
+  await dialog.locator("[aria-current]").getByText(/48 euros/).waitFor();
+  assertNoComplaints(page, "a cited page"); // includes violations of the content security policy
+});
+
+test("a passage of a replaced version says so, and leads to the current one", async () => {
+  const upload = async (body) => {
+    const headers = { authorization: `Bearer ${node.key}` };
+    const answer = await fetch(`${node.base}/api/v1/documents?name=mooring.txt&path=fees/mooring.txt`, { method: "POST", headers, body });
+    assert.ok(answer.ok, await answer.text());
+  };
+  await upload("Mooring costs 12 euros.");
+  const page = await loggedIn(browser, node, { route: "/documents" });
+  await page.getByRole("row", { name: /fees\/mooring\.txt/ }).getByText("ready").waitFor();
+  await page.getByLabel("Search in all documents").fill("mooring");
+  const found = page.getByRole("region", { name: "Found passages" }).getByText(/12 euros/);
+  await found.waitFor();
+  await upload("Mooring costs 15 euros.");
+  await found.click();
+  const dialog = page.getByRole("dialog");
+  await dialog.getByText("This is version 1, which has been replaced.").waitFor();
+  await dialog.getByText(/12 euros/).waitFor();
+  await assertAccessibleInBothThemes(page, "a replaced version");
+  await dialog.getByRole("link", { name: "Open the current version" }).click();
+  await page.getByText("fees/mooring.txt, version 2").waitFor();
+  await page.getByText(/15 euros/).waitFor();
+  assertNoComplaints(page, "versions");
+});
+
+test("a collection is shared with a group, whose member adds a file, and is deleted", async () => {
+  const offer = join(node.folder, "spring-offer.txt");
+  writeFileSync(offer, "The discount is five per cent.");
+  await node.cli("document", "add", offer, "--collection", "offers");
+  await node.cli("group", "add", "sales");
+  await node.cli("user", "add", "grace", "--group", "sales");
+  const { key } = await node.cli("key", "add", "laptop", "--user", "grace");
+  const owner = await loggedIn(browser, node, { route: "/documents" });
+  const dialog = owner.getByRole("dialog");
+  await owner.getByRole("button", { name: "Share offers" }).click();
+  await dialog.getByRole("combobox", { name: "Writers" }).fill("group:sales");
+  await owner.keyboard.press("Enter");
+  await assertAccessibleInBothThemes(owner, "the rights of a collection");
+  await dialog.getByRole("button", { name: "Save" }).click();
+  await owner.getByText("Writers: group:sales").waitFor();
+
+  const member = await loggedIn(browser, node, { route: "/documents" }, key);
+  await member.getByRole("row", { name: /spring-offer\.txt/ }).getByRole("cell", { name: "Shared Collection offers" }).waitFor();
+  assert.equal(await member.getByRole("button", { name: "Share offers" }).count(), 0);
+  await member.getByLabel("Collection for new files").selectOption("offers");
+  await member.locator("input[type=file]").setInputFiles(file("autumn-offer.md", "The discount is ten per cent."));
+  await member.getByRole("row", { name: /autumn-offer\.md/ }).getByText("Collection offers").waitFor();
+  await assertAccessibleOnAllScreens(member, "library-of-a-writer");
+  assertNoComplaints(member, "a writer");
+
+  await owner.getByRole("button", { name: "Delete collection offers" }).click();
+  await dialog.getByRole("textbox").fill("offers");
+  await dialog.getByRole("button", { name: "Delete" }).click();
+  await owner.getByRole("row", { name: /spring-offer\.txt/ }).waitFor({ state: "detached" });
+  assertNoComplaints(owner, "a collection");
 });
 
 longTest("the page of a picture shows similar pictures", { skip: whyAbsent("vision") }, async () => {

@@ -140,7 +140,9 @@ test("a key is rotated, a collection shared and a server restarted", async () =>
   await node.cli("document", "add", join(node.folder, "rules.txt"), "--collection", "handbook");
   await visit(page, "/documents");
   await press(page, "Share handbook");
-  await press(dialog, "Share");
+  await dialog.getByRole("combobox", { name: "Readers" }).fill("everyone");
+  await page.keyboard.press("Enter");
+  await press(dialog, "Save");
   await page.getByText("Shared with everyone").waitFor();
 
   await visit(page, "/registry/servers/billing");

@@ -1,14 +1,18 @@
 // Who may read and remove a document. The node decides; the page only avoids offering what the node would refuse. Pure.
-import type { Collection, Document, Me } from "$lib/types";
+import type { Collection, CollectionPatch, Document } from "$lib/types";
 
 /** The collection of private documents, which everyone has. */
 const PERSONAL = "personal";
 
-type Person = Pick<Me, "name" | "role">;
+type Rights = Pick<Collection, "readers" | "writers">;
 
 /** Who may read a document, in words. */
 export function readersOf(document: Pick<Document, "collection">, collections: Collection[]): string {
-  return collectionOf(document, collections)?.shared ? "Shared with everyone" : "Private";
+  const collection = collectionOf(document, collections);
+  if (!collection) return "Private";
+  if (collection.shared) return "Shared with everyone";
+  // Only those who manage a collection see its rights.
+  return collection.may_manage && collection.readers.length + collection.writers.length === 0 ? "Private" : "Shared";
 }
 
 /** The name of its collection; `null` for private documents without one. */
@@ -16,10 +20,19 @@ export function collectionNameOf({ collection }: Pick<Document, "collection">): 
   return collection === PERSONAL ? null : collection;
 }
 
-/** Whether a person may remove a document: who added it, the owner of its collection, and administrators. */
-export function mayRemove(document: Pick<Document, "collection" | "owner">, collections: Collection[], person: Person | null): boolean {
-  if (person === null) return false;
-  return person.role === "admin" || document.owner === person.name || collectionOf(document, collections)?.owner === person.name;
+/** Whether the person may remove a document that the library lists: a personal one, or one in a collection that the person may write. */
+export function mayRemove(document: Pick<Document, "collection">, collections: Collection[]): boolean {
+  return collectionOf(document, collections)?.may_write ?? document.collection === PERSONAL;
+}
+
+/** Only the differences, so that changes by others stay. A caller in both lists becomes a writer. */
+export function changeOfRights(before: Rights, { readers, writers }: Rights): Required<Omit<CollectionPatch, "shared">> {
+  const without = (callers: string[], ...others: string[][]) => callers.filter((caller) => !others.flat().includes(caller));
+  return {
+    add_readers: without(readers, writers, before.readers),
+    add_writers: without(writers, before.writers),
+    remove: without([...before.readers, ...before.writers], readers, writers),
+  };
 }
 
 function collectionOf(document: Pick<Document, "collection">, collections: Collection[]): Collection | undefined {

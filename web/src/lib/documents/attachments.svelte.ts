@@ -41,10 +41,10 @@ export class Attachments {
     return this.items.flatMap(({ id, stage }) => (id && stage === "ready" ? [id] : []));
   }
 
-  add(files: Iterable<File>): void {
+  add(files: Iterable<File>, collection?: string): void {
     const given = [...files];
     const added = given.slice(0, Math.max(0, ATTACHMENTS_MAX - this.items.length));
-    for (const file of added) void this.#give(file);
+    for (const file of added) void this.#give(file, collection);
     const excess = given.length - added.length;
     if (excess > 0) toasts.failed(`${plural(excess, "file")} not added`, `the limit is ${ATTACHMENTS_MAX} files at a time`);
   }
@@ -81,14 +81,14 @@ export class Attachments {
     this.#drop(this.items.map(({ key }) => key));
   }
 
-  async #give(file: File): Promise<void> {
+  async #give(file: File, collection?: string): Promise<void> {
     const key = this.#next++;
     const giving = new AbortController();
     this.#giving.set(key, giving);
     const preview = file.type.startsWith("image/") ? URL.createObjectURL(file) : null;
     this.items = [...this.items, { key, name: file.name, mediaType: file.type, preview, stage: "uploading", progress: 0, id: null, problem: null, notes: [] }];
     try {
-      let read = await upload(file, (progress) => this.#change(key, { progress }), giving.signal);
+      let read = await upload(file, (progress) => this.#change(key, { progress }), giving.signal, collection);
       for (;;) {
         this.#change(key, { id: read.id, stage: read.status, progress: read.progress, problem: read.problem?.detail ?? null, notes: read.notes ?? [] });
         if (read.status === "ready" || read.status === "failed") break;

@@ -12,7 +12,6 @@
   import { ago, count, size } from "$lib/format";
   import { poll } from "$lib/poll";
   import { Resource } from "$lib/resource.svelte";
-  import { session } from "$lib/session.svelte";
   import type { Collection, Document, FoundPassage } from "$lib/types";
   import Confirm from "../../components/Confirm.svelte";
   import Empty from "../../components/Empty.svelte";
@@ -36,8 +35,11 @@
   let removing = $state.raw<Document | null>(null);
   let opened = $state.raw<FoundPassage | null>(null);
   let dropping = $state(false);
+  let chosen = $state("");
   let picker: HTMLInputElement;
 
+  const writable = $derived(list.data?.collections.filter(({ may_write }) => may_write).map(({ name }) => name) ?? []);
+  const target = $derived(writable.includes(chosen) ? chosen : "");
   const isReading = $derived(list.data?.documents.some(({ status }) => status === "reading" || status === "indexing") ?? false);
 
   read();
@@ -58,7 +60,7 @@
   }
 
   async function give(files: Iterable<File>) {
-    given.add(files);
+    given.add(files, target);
     await given.settled().catch(() => {}); // the tray says what is wrong
     given.clear();
     read();
@@ -70,10 +72,16 @@
   <div class="mx-auto max-w-5xl space-y-4 p-4 md:p-6">
     <header class="flex flex-wrap items-center gap-3">
       <a href="/chat" use:link class="btn btn-quiet btn-icon" aria-label="Back to the chat"><ArrowLeft class="size-4" aria-hidden="true" /></a>
-      <div class="min-w-0 flex-1">
+      <div class="min-w-48 flex-1">
         <h1>Documents</h1>
         <p class="text-muted text-sm">Files that you added here or in chats, and shared files. Answers can cite all of these files.</p>
       </div>
+      {#if writable.length > 0}
+        <select class="field w-auto max-w-48" aria-label="Collection for new files" bind:value={() => target, (name) => (chosen = name)}>
+          <option value="">No collection</option>
+          {#each writable as name (name)}<option value={name}>Collection {name}</option>{/each}
+        </select>
+      {/if}
       <input bind:this={picker} type="file" multiple accept={ACCEPTED} class="hidden" aria-hidden="true" tabindex="-1" onchange={() => give(picker.files ?? []).finally(() => (picker.value = ""))} />
       <button type="button" class="btn btn-primary" onclick={() => picker.click()}><Upload class="size-4" aria-hidden="true" />Add files</button>
     </header>
@@ -97,10 +105,12 @@
             <tbody>
               {#each list.data.documents as document (document.id)}
                 {@const collection = collectionNameOf(document)}
+                {@const name = document.path ?? document.name}
                 {@const owner = document.user ?? document.owner}
                 <tr>
                   <td class="max-w-80">
-                    <a class="link block truncate" href="/documents/{document.id}" use:link title={document.name}><bdi>{document.name}</bdi></a>
+                    <a class="link block truncate" href="/documents/{document.id}" use:link title={name}><bdi>{name}</bdi></a>
+                    {#if document.version > 1}<span class="text-muted block text-xs">Version {document.version}</span>{/if}
                     {#if document.problem}<span class="text-bad block text-xs">{document.problem.detail}</span>{/if}
                     {#if document.notes}<span class="text-muted block text-xs">{document.notes.join(" ")}</span>{/if}
                   </td>
@@ -114,7 +124,7 @@
                   <td class="num whitespace-nowrap">{size(document.size_bytes)}</td>
                   <td class="num text-muted whitespace-nowrap">{ago(document.created_at, now())}</td>
                   <td class="text-right">
-                    {#if mayRemove(document, list.data.collections, session.me)}<button type="button" class="btn btn-small btn-danger" aria-label="Delete {document.name}" onclick={() => (removing = document)}>Delete</button>{/if}
+                    {#if mayRemove(document, list.data.collections)}<button type="button" class="btn btn-small btn-danger" aria-label="Delete {name}" onclick={() => (removing = document)}>Delete</button>{/if}
                   </td>
                 </tr>
               {/each}
@@ -139,6 +149,6 @@
       read();
     }}
   >
-    <p>“<bdi>{document.name}</bdi>” is deleted permanently{readersOf(document, list.data?.collections ?? []) === "Private" ? "" : " for everyone"}. Answers that cite the document stay, but their source links stop working.</p>
+    <p>“<bdi>{document.path ?? document.name}</bdi>”{document.version > 1 ? " with all its versions" : ""} is deleted permanently{readersOf(document, list.data?.collections ?? []) === "Private" ? "" : " for everyone"}. Answers that cite the document stay, but their source links stop working.</p>
   </Confirm>
 {/if}

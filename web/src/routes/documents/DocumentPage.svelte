@@ -11,6 +11,7 @@
   import Loading from "../../components/Loading.svelte";
   import PassageList from "../../components/PassageList.svelte";
   import Problem from "../../components/Problem.svelte";
+  import ReplacedVersion from "../../components/ReplacedVersion.svelte";
   import StatusBadge from "../../components/StatusBadge.svelte";
   import SimilarPictures from "./SimilarPictures.svelte";
 
@@ -20,12 +21,15 @@
   const known = new Resource<Document>();
   const text = new Resource<Passage[]>();
   const shared = new Resource<Collection[]>();
+  const id = $derived(params.id);
   const current = $derived(params.passage == null ? null : Number(params.passage));
   const isReady = $derived(known.data?.status === "ready");
 
   $effect(() => {
-    const id = params.id;
     const read = () => void known.load((signal) => document(id, signal));
+    // The text of another version must not stay on the page.
+    known.clear();
+    text.clear();
     read();
     return poll(LOOK_EVERY_MS, () => known.data && !isReady && known.data.status !== "failed" && read(), known);
   });
@@ -43,10 +47,11 @@
       <div class="min-w-0 flex-1">
         <h1 class="break-words">{known.data?.name ?? "Document"}</h1>
         {#if known.data}
-          {@const { size_bytes, pages, passages, created_at, owner, status, encoding } = known.data}
+          {@const { size_bytes, pages, passages, created_at, owner, status, encoding, path, version } = known.data}
           {@const collection = collectionNameOf(known.data)}
           <p class="text-muted flex flex-wrap items-center gap-x-3 gap-y-1 text-sm">
             <StatusBadge {status} />
+            {#if path}<span class="wrap-anywhere"><bdi>{path}</bdi>, version {version}</span>{/if}
             <span>{size(size_bytes)}</span>
             {#if pages}<span>{plural(pages, "page")}</span>{/if}
             <span>{plural(passages, "passage")}</span>
@@ -58,6 +63,7 @@
       </div>
       <a class="btn" href={fileUrl(params.id)} download>Download</a>
     </header>
+    <ReplacedVersion document={known.data} />
     {#if known.data && isShown(known.data)}
       <img src={fileUrl(params.id)} alt={known.data.name} class="panel max-h-[60vh] w-full object-contain" />
     {/if}
