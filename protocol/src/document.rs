@@ -202,6 +202,10 @@ pub struct FoundPassage {
     pub name: String,
     /// Relevance, from 0 to 1. Compare only results of the same search.
     pub score: f32,
+    /// Words of the query that the passage is about because its document begins with them, such as the customer of a contract.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(test, ts(optional))]
+    pub subject: Option<String>,
 }
 
 /// A document that is attached to a question.

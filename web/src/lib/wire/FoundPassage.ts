@@ -13,6 +13,10 @@ name: string,
  */
 score: number, 
 /**
+ * Words of the query that the passage is about because its document begins with them, such as the customer of a contract.
+ */
+subject?: string, 
+/**
  * ID of the document.
  */
 document_id: string, 
