@@ -194,3 +194,24 @@ async fn nothing_is_computed_from_an_unsure_table() {
     let said = answer(api, "which repairs did Adler do?", Some(&repairs)).await;
     assert!(said.contains("503") && said.contains(doubt), "{said}");
 }
+
+#[tokio::test]
+async fn figure_is_quoted_from_the_contract_that_names_the_customer_at_its_top() {
+    let node = Node::start().await;
+    let small_print = "Changes to this section are valid only on paper and with two signatures. ".repeat(7);
+    let leases = [
+        ("Ember Clinics", 1200),
+        ("Fjord Clinics", 1450),
+        ("Heron Foods", 1700),
+    ];
+    for (number, (customer, rent)) in leases.into_iter().enumerate() {
+        let text = format!(
+            "This lease is made between Quay Estates and {customer}. {small_print}\n\nThe monthly rent is {rent} euros. {small_print}"
+        );
+        read(&node.api, &format!("{number}.txt"), text.into()).await;
+    }
+    let said = answer(&node.api, "what is the monthly rent of Fjord Clinics?", None).await;
+    assert_eq!(said, "The monthly rent is 1450 euros. [1]\n\n[1] 1.txt");
+    let said = answer(&node.api, "what is the monthly rent of Fjord Foods?", None).await;
+    assert!(said.starts_with("I am not sure"), "{said}");
+}

@@ -12,7 +12,7 @@ use troupe_protocol::document::{
 
 use super::error::DocumentError;
 use super::handle::{DocumentsHandle, FETCH_WITHIN};
-use super::index::{SearchQuery, Segment, whole};
+use super::index::{SearchQuery, Segment, named, whole};
 use super::meaning::Searched;
 use super::quoting::{self, Candidate, SURE_MIN};
 use super::rerank::{self, READ_AGAIN};
@@ -111,8 +111,15 @@ impl DocumentsHandle {
         } else {
             limit
         };
+        let segments: Vec<Arc<Segment>> = searched.iter().map(|one| Arc::clone(&one.segment)).collect();
         let ranked = Arc::clone(&self.shared.passages).search(searched, question.clone(), candidates);
-        let mut ranked = ranked.await;
+        let (mut ranked, asked) = (ranked.await, question.clone());
+        let promoted = tokio::task::spawn_blocking(move || {
+            let segments: Vec<&Segment> = segments.iter().map(|segment| &**segment).collect();
+            let subjects = named::promote(&mut ranked, &segments, &asked);
+            (ranked, subjects)
+        });
+        let (mut ranked, subjects) = promoted.await.unwrap_or_default();
         let mut read_again = READ_AGAIN;
         if is_read_again {
             let segment = |at: usize| entries.get(at)?.segment.as_deref();
@@ -123,12 +130,16 @@ impl DocumentsHandle {
             let Some(entry) = entries.get(found.segment) else {
                 continue;
             };
+            let subject = subjects
+                .iter()
+                .find(|one| (one.segment, one.passage) == (found.segment, found.passage));
             let Some(segment) = &entry.segment else { continue };
             if let Some(passage) = self.passage(entry, segment, found.passage as usize).await? {
                 passages.push(FoundPassage {
                     passage,
                     name: entry.record.title().to_owned(),
                     score: found.score,
+                    subject: subject.map(|subject| subject.words.clone()),
                 });
             }
         }
@@ -239,6 +250,7 @@ impl DocumentsHandle {
                 passage,
                 name: entry.record.title().to_owned(),
                 score: 0.0,
+                subject: None,
             }));
         }
         Ok(passages)

@@ -3,6 +3,7 @@
 #![allow(clippy::unwrap_used)]
 
 mod attachments;
+mod contracts;
 mod earlier_releases;
 mod full_disk;
 mod kinds;
@@ -54,12 +55,23 @@ async fn bed_of(store: &Store, reranker: Reranker, read_picture: ReadPicture) ->
 }
 
 async fn bed_in(cluster: ClusterHandle, store: &Store, reranker: Reranker, read_picture: ReadPicture) -> Bed {
+    let embedder = Embedder::start(OwnModel::English, Vec::new());
+    bed_using(cluster, store, embedder, reranker, read_picture).await
+}
+
+async fn bed_using(
+    cluster: ClusterHandle,
+    store: &Store,
+    embedder: Embedder,
+    reranker: Reranker,
+    read_picture: ReadPicture,
+) -> Bed {
     let system = System::new(SystemConfig::default());
     let services = DocumentServices {
         store: store.clone(),
         parser_process: DocumentParser::Thread,
         read_picture,
-        embedder: Embedder::start(OwnModel::English, Vec::new()),
+        embedder,
         passages: PassageSearch::here(),
         reranker,
         cluster,

@@ -26,7 +26,7 @@ use serde::Serialize;
 pub use figures::RetrievalFigures;
 pub use rows::{RowsError, RowsFile};
 
-use super::index::{PassageMatch, SearchQuery, Segment, Vectors, indexed, search};
+use super::index::{PassageMatch, SearchQuery, Segment, Vectors, indexed, named, search};
 use super::passages::DocumentText;
 use super::quoting::{candidates, statements};
 use super::rerank::{self, READ_AGAIN};
@@ -178,6 +178,7 @@ fn put(
     for (query, question) in collection.queries.iter().zip(questions) {
         let began = Instant::now();
         let mut found = search(&segments, question, usize::MAX);
+        named::promote(&mut found, &segments, question);
         order(&query.text, &mut found)?;
         times.push(began.elapsed());
         judged.push(Judged::of(&first_documents(&found), &query.relevant));

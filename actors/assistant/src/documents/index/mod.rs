@@ -7,8 +7,9 @@
 //! # Layout
 //! - [`segment`]: what is known of a document's passages; `words`: theirs; `vectors`: their meaning
 //! - `stored`: a segment as bytes
-//! - [`search`]: the ranking; [`whole`]: the rest of the document that a question names
+//! - [`search`]: the ranking; [`named`]: among similar documents; [`whole`]: the rest of the document that a question names
 
+pub mod named;
 pub mod search;
 pub mod segment;
 mod stored;

@@ -31,6 +31,7 @@ const SYNONYM_WEIGHT: f32 = 0.25;
 /// A question, as the ranking needs it.
 #[derive(Debug, Clone, Default)]
 pub struct SearchQuery {
+    pub(super) text: String,
     terms: Vec<Term>,
     synonyms: Vec<Term>,
     vector: Option<Vec<i16>>,
@@ -46,6 +47,7 @@ impl SearchQuery {
         let mut synonyms: Vec<Term> = of_analysed(thesaurus::search_terms(text, SYNONYMS_MAX)).collect();
         synonyms.retain(|term| !terms.contains(term));
         Self {
+            text: text.to_owned(),
             terms,
             synonyms,
             vector: vector.map(whole),
@@ -77,7 +79,7 @@ impl SearchQuery {
     }
 
     /// All terms that are looked for: first its own words, then the others.
-    fn sought(&self) -> impl Iterator<Item = Term> {
+    pub(super) fn sought(&self) -> impl Iterator<Item = Term> {
         self.terms.iter().chain(&self.synonyms).copied()
     }
 

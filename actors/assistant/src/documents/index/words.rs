@@ -100,6 +100,14 @@ impl Words {
         bounds.unwrap_or_default()
     }
 
+    /// Whether a passage has a term.
+    pub fn has(&self, passage: u32, term: Term) -> bool {
+        let number = |posting: &Posting| u32::from(posting.passage);
+        self.postings_of(term)
+            .binary_search_by_key(&passage, number)
+            .is_ok()
+    }
+
     /// The position of a term. Terms are checksums and evenly distributed, so the interpolated position is at most some dozen
     /// steps off, within the same cache lines. A binary search would wait for memory at each step.
     fn position(&self, term: Term) -> Option<usize> {

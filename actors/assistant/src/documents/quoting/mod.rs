@@ -126,8 +126,9 @@ pub fn weighed(terms: &[Term], statements: Vec<Statement>) -> Vec<Candidate> {
 
 /// The statements of passages, with the place of each passage as their source.
 pub fn statements_of(passages: &[FoundPassage]) -> Vec<Statement> {
-    let of_passage = |(at, FoundPassage { name, passage, .. }): (usize, &FoundPassage)| {
-        statements(at, name, passage.heading.as_deref(), &passage.text)
+    let of_passage = |(at, found): (usize, &FoundPassage)| {
+        let about = format!("{} {}", found.name, found.subject.as_deref().unwrap_or_default());
+        statements(at, &about, found.passage.heading.as_deref(), &found.passage.text)
     };
     passages.iter().enumerate().flat_map(of_passage).collect()
 }
