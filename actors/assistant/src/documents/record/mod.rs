@@ -18,7 +18,7 @@ pub use collection::{CollectionRecord, Right, RightsFault};
 pub use trees::{Changed, DOCUMENTS_TREE, DocumentTrees};
 
 /// The version of the text that is made of files. A higher one has stored files read again: see [`DocumentRecord::is_outdated`].
-pub const TEXT_VERSION: u32 = 4;
+pub const TEXT_VERSION: u32 = 5;
 /// What stands before the encoding in a stored media type.
 pub const CHARSET: &str = "; charset=";
 const OPEN_DOCUMENT_SHEET: &str = "application/vnd.oasis.opendocument.spreadsheet";
