@@ -22,16 +22,7 @@ pub(super) fn in_words(list: DocumentList) -> String {
 }
 
 pub(super) fn table(list: &DocumentList, with_owners: bool) -> String {
-    let mut headings = vec![
-        "id",
-        "name",
-        "version",
-        "collection",
-        "status",
-        "pages",
-        "passages",
-        "added",
-    ];
+    let mut headings = vec!["id", "name", "collection", "status", "pages", "passages", "added"];
     headings.extend(with_owners.then_some("owner"));
     let mut table = Table::new(&headings);
     for document in &list.documents {
@@ -42,7 +33,6 @@ pub(super) fn table(list: &DocumentList, with_owners: bool) -> String {
         let cells = [
             document.id.to_string(),
             shortened(label(document), if document.path.is_some() { 100 } else { 40 }),
-            document.version.to_string(),
             document.collection.to_string(),
             status,
             or_dash(document.pages),
@@ -104,11 +94,18 @@ pub(super) fn one_in_words(shown: &Value) -> String {
         return format!("{shown:#}");
     };
     let encoding = document.encoding.iter().map(|name| format!("Encoding: {name}"));
-    let replaced = document
-        .replaced_by
-        .iter()
-        .map(|id| format!("This version was replaced by {id}."));
-    let notes: Vec<String> = replaced.chain(encoding).chain(document.notes.clone()).collect();
+    let version = match document.replaced_by {
+        Some(id) => Some(format!("Version: {}, replaced by {id}", document.version)),
+        None => document
+            .path
+            .is_some()
+            .then(|| format!("Version: {}", document.version)),
+    };
+    let notes: Vec<String> = version
+        .into_iter()
+        .chain(encoding)
+        .chain(document.notes.clone())
+        .collect();
     let mut text = in_words(DocumentList {
         documents: vec![document],
     });
