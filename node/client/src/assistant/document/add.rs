@@ -12,7 +12,7 @@ use troupe_protocol::document::{CollectionName, Document, DocumentStatus};
 
 use super::folder::{Folder, composed};
 use super::upload::{self, fails_for_all};
-use super::words::{in_words, label};
+use super::words::{in_words, label, owner};
 use crate::assistant::offer::{self, Work};
 use crate::client::Client;
 use crate::error::CliError;
@@ -32,8 +32,8 @@ pub struct AddArgs {
     /// Return after the upload, without waiting until the files can be searched.
     #[arg(long)]
     no_wait: bool,
-    /// Replace the documents with the same name in the collection. One with a path becomes an earlier version; others are removed.
-    #[arg(long)]
+    /// Replace the document of the same name. One with a path becomes an earlier version; one without is removed if it is yours.
+    #[arg(long, conflicts_with = "no_wait")]
     replace: bool,
 }
 
@@ -50,6 +50,8 @@ pub(super) async fn run(client: &Client, args: &AddArgs, output: Output) -> Resu
         listed => listed.unwrap_or_default(),
     };
     let (mut added, mut failures) = (Vec::<Document>::new(), Failures::new());
+    // Not the names of the documents: for known bytes, the node returns the document that has them.
+    let mut names = Vec::new();
     for (file, path) in files_of(args, &known, &mut failures, output) {
         if path.is_some() && added.iter().any(|document| document.path == path) {
             failures.push((file, "another of the files has the same path".to_owned()));
@@ -65,7 +67,10 @@ pub(super) async fn run(client: &Client, args: &AddArgs, output: Output) -> Resu
             .filter_map(|(name, value)| Some((name, value.clone()?)))
             .collect();
         match upload::add(client, &file, &options).await {
-            Ok(document) => added.push(document),
+            Ok(document) => {
+                added.push(document);
+                names.push(path.unwrap_or_else(|| name_of(&file)));
+            }
             Err(error) if (args.files.len() == 1 && !has_folders) || fails_for_all(&error) => {
                 return Err(error);
             }
@@ -77,7 +82,21 @@ pub(super) async fn run(client: &Client, args: &AddArgs, output: Output) -> Resu
             *document = upload::read(client, document.id, output).await?;
         }
     }
-    settle_names(client, &known, &added, args.replace, output).await?;
+    for (name, former, new) in namesakes(&known, &names, &added) {
+        let id = former.id;
+        if !args.replace {
+            output.note(&format!(
+                "{name} exists already as {id}, and answers use both. To keep only the new file, repeat the command with --replace."
+            ));
+        } else if let Err(reason) = remove_former(client, former, new).await {
+            failures.push((
+                name.into(),
+                format!("the other document of this name, {id}, stays: {reason}"),
+            ));
+        } else {
+            output.note(&format!("removed the other {name} ({id})"));
+        }
+    }
     let is_unreadable = |document: &Document| document.status == DocumentStatus::Failed;
     let has_failed = !failures.is_empty() || added.iter().any(is_unreadable);
     let mut answer = json!({ "documents": added });
@@ -112,8 +131,10 @@ fn files_of(
     let mut files = Vec::new();
     for given in &args.files {
         if !given.is_dir() {
-            let name = given.file_name().filter(|_| args.replace);
-            files.push((given.clone(), name.map(|name| composed(&name.to_string_lossy()))));
+            // With a new path, the next sync of the collection would remove the file.
+            let path = Some(name_of(given));
+            let is_version = args.replace && known.iter().any(|document| document.path == path);
+            files.push((given.clone(), path.filter(|_| is_version)));
             continue;
         }
         for (path, file) in read_folder(given, failures, output).files {
@@ -147,36 +168,39 @@ fn read_folder(root: &Path, failures: &mut Failures, output: Output) -> Folder {
     folder
 }
 
-/// Removes or mentions the earlier documents that have the name of an added one.
-async fn settle_names(
-    client: &Client,
-    known: &[Document],
-    added: &[Document],
-    replace: bool,
-    output: Output,
-) -> Result<(), CliError> {
-    let by_name: BTreeMap<_, _> = added
-        .iter()
-        .map(|document| (composed(label(document)), document))
-        .collect();
+fn name_of(file: &Path) -> String {
+    composed(&file.file_name().unwrap_or_default().to_string_lossy())
+}
+
+/// The earlier documents that answer beside an added one of the same name: the name, the earlier and the added document.
+pub(super) fn namesakes<'a>(
+    known: &'a [Document],
+    names: &'a [String],
+    added: &'a [Document],
+) -> Vec<(&'a String, &'a Document, &'a Document)> {
+    let by_name: BTreeMap<_, _> = names.iter().zip(added).collect();
+    let mut found = Vec::new();
     for former in known {
-        let name = composed(label(former));
-        let Some(namesake) = by_name.get(&name) else {
+        let Some((name, new)) = by_name.get_key_value(&composed(label(former))) else {
             continue;
         };
-        let is_earlier_version = former.path.is_some() && former.path == namesake.path;
-        if is_earlier_version || added.iter().any(|document| document.id == former.id) {
-            continue;
-        }
-        let id = former.id.to_string();
-        if !replace {
-            output.note(&format!(
-                "{name} exists already as {id}, and answers use both. To keep only the new file, repeat the command with --replace."
-            ));
-        } else if namesake.status != DocumentStatus::Failed {
-            client.delete(&["documents", &id]).await?;
-            output.note(&format!("removed the other {name} ({id})"));
+        let is_earlier_version = former.path.is_some() && former.path == new.path;
+        if !is_earlier_version && added.iter().all(|document| document.id != former.id) {
+            found.push((*name, former, *new));
         }
     }
-    Ok(())
+    found
+}
+
+/// A removal cannot be undone, and an equal name does not prove that another user's file is the same document.
+async fn remove_former(client: &Client, former: &Document, new: &Document) -> Result<(), String> {
+    let giver = owner(former.user.as_ref(), &former.owner);
+    if giver != owner(new.user.as_ref(), &new.owner) {
+        return Err(format!("{giver} has added it; see `troupe document remove`"));
+    }
+    if new.status != DocumentStatus::Ready {
+        return Err("the new file cannot be searched".to_owned());
+    }
+    let removed = client.delete(&["documents", &former.id.to_string()]).await;
+    removed.map(drop).map_err(|error| error.to_string())
 }
