@@ -123,17 +123,17 @@ impl Mirror<'_> {
     /// Polls the folder until it has changed and come to rest: a program that saves a file may delete it for a moment.
     async fn wait_until_due(&self, folder: &mut Folder, mut is_due: bool) -> Result<(), CliError> {
         let until = Instant::now() + SYNC_EVERY;
-        while Instant::now() < until {
+        loop {
             sleep(POLL_EVERY).await;
             let now = Folder::read(&self.args.folder)?;
-            if now != *folder {
-                *folder = now;
-                is_due = true;
-            } else if is_due {
-                break;
+            let is_at_rest = now == *folder;
+            let is_shrinking = folder.files.keys().any(|path| !now.files.contains_key(path));
+            *folder = now;
+            if (is_due && is_at_rest) || (Instant::now() >= until && !is_shrinking) {
+                return Ok(());
             }
+            is_due |= !is_at_rest;
         }
-        Ok(())
     }
 
     async fn sync(&mut self, folder: &Folder) -> Result<Report, CliError> {
@@ -264,7 +264,16 @@ impl Mirror<'_> {
         report: &mut Report,
     ) -> Result<(), CliError> {
         let Report { plan, failures } = report;
+        if plan.remove.is_empty() {
+            return Ok(());
+        }
+        // The uploads may have taken long.
+        let now = Folder::read(&self.args.folder)?;
         for (done, path) in plan.remove.iter().enumerate() {
+            if now.files.contains_key(path) {
+                failures.insert(path.clone(), CHANGED.to_owned());
+                continue;
+            }
             self.progress("removed", done, plan.remove.len());
             let id = documents[path].id.to_string();
             match self.client.delete(&["documents", &id]).await {
