@@ -1,6 +1,12 @@
 //! `troupe document sync`
 
-use std::{collections::BTreeMap, fmt::Write, path::PathBuf, process::ExitCode, time::Duration};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    fmt::Write,
+    path::PathBuf,
+    process::ExitCode,
+    time::Duration,
+};
 
 use clap::Args;
 use futures::{StreamExt, stream::FuturesUnordered};
@@ -9,7 +15,7 @@ use tokio::time::{Instant, sleep};
 use troupe_protocol::document::{Document, DocumentStatus};
 use troupe_protocol::{error::Code, text::counted};
 
-use super::folder::{CHANGED, File, Folder};
+use super::folder::{CHANGED, File, Folder, composed};
 use super::plan::{Checksums, Plan};
 use super::upload::{self, fails_for_all};
 use crate::assistant::offer::{self, Work};
@@ -138,10 +144,20 @@ impl Mirror<'_> {
 
     async fn sync(&mut self, folder: &Folder) -> Result<Report, CliError> {
         let (mut documents, mut known) = (BTreeMap::new(), Checksums::new());
+        let names: BTreeSet<&str> = folder
+            .files
+            .keys()
+            .filter_map(|path| path.rsplit('/').next())
+            .collect();
         for document in super::list(self.client, Some(self.args.collection.as_str())).await? {
             if let Some(path) = document.path.clone() {
                 known.insert(path.clone(), document.sha256.clone());
                 documents.insert(path, document);
+            } else if self.is_first && names.contains(composed(&document.name).as_str()) {
+                let Document { name, id, .. } = document;
+                self.output.note(&format!(
+                    "warning: {name} also exists without a path, and answers use both; to remove it, run `troupe document remove {id}`"
+                ));
             }
         }
         let mut failures = folder.failures.clone();
@@ -153,7 +169,10 @@ impl Mirror<'_> {
         let plan = Plan::new(&checksums, &unread, &known);
         self.check_removals(&plan, known.len())?;
         for (path, reason) in &plan.kept {
-            failures.insert(path.clone(), format!("{reason}; {STAYS}"));
+            failures.insert(
+                path.clone(),
+                format!("{reason}; {STAYS} until you restore or delete the file or folder"),
+            );
         }
         let mut report = Report { plan, failures };
         if !self.args.dry_run {
@@ -317,7 +336,12 @@ impl Mirror<'_> {
             }
             has_unread_images |= upload::has_unread_images(&document);
             let failure = match document.problem {
-                _ if document.sha256 != checksums[path] => CHANGED.to_owned(),
+                _ if document.sha256 != checksums[path] => {
+                    // Its size and time may be the same.
+                    self.hashed.remove(path);
+                    CHANGED.to_owned()
+                }
+                _ if document.replaced_by.is_some() => "another upload has replaced the document".to_owned(),
                 Some(problem) => format!("{}: {}", problem.code, problem.detail),
                 None if document.status == DocumentStatus::Ready => continue,
                 None => "the document is still being read".to_owned(),
