@@ -9,7 +9,7 @@ use std::{
 };
 
 use clap::Args;
-use futures::{StreamExt, stream::FuturesUnordered};
+use futures::{StreamExt, stream};
 use serde_json::{Value, json};
 use tokio::time::{Instant, sleep};
 use troupe_protocol::document::{Document, DocumentStatus};
@@ -245,20 +245,11 @@ impl Mirror<'_> {
             uploads.push(async move { (path, upload::add(client, &file.location, &options).await) });
         }
         let total = uploads.len();
-        let mut waiting = uploads.into_iter();
-        let mut running = FuturesUnordered::new();
-        for done in 1..=total {
-            // The first upload may create the collection, and others would conflict with it.
-            let at_once = if documents.is_empty() { 1 } else { UPLOADS_AT_ONCE };
-            while running.len() < at_once
-                && let Some(upload) = waiting.next()
-            {
-                running.push(upload);
-            }
-            let Some((path, outcome)) = running.next().await else {
-                break;
-            };
-            self.progress("uploaded", done, total);
+        let mut running = stream::iter(uploads)
+            .buffer_unordered(UPLOADS_AT_ONCE)
+            .enumerate();
+        while let Some((done, (path, outcome))) = running.next().await {
+            self.progress("uploaded", done + 1, total);
             match outcome {
                 Ok(document) => {
                     documents.insert(path, document);

@@ -5,7 +5,6 @@ use std::{path::Path, time::Duration};
 use serde_json::Value;
 use tokio::time::{Instant, sleep};
 use troupe_protocol::document::{Document, DocumentId};
-use troupe_protocol::{error::Code, retry::Backoff};
 
 use super::{folder::composed, words::label};
 use crate::assistant::offer;
@@ -17,12 +16,6 @@ use crate::output::Output;
 const LOOK_EVERY: Duration = Duration::from_millis(150);
 /// Timeout for reading a document.
 const READ_WITHIN: Duration = Duration::from_secs(3_600);
-/// Repetitions of an upload that a busy node has refused.
-const RETRIES_MAX: u32 = 6;
-const BACKOFF: Backoff = Backoff {
-    first: Duration::from_millis(500),
-    max: Duration::from_secs(10),
-};
 
 /// Prints a guessed encoding that may be wrong, and the notes.
 pub fn print_notes(document: &Document, output: Output) {
@@ -55,7 +48,7 @@ pub(super) fn fails_for_all(error: &CliError) -> bool {
 pub async fn add(client: &Client, file: &Path, options: &[(&str, String)]) -> Result<Document, CliError> {
     let name = file.file_name().map(|name| name.to_string_lossy().into_owned());
     let name = name.ok_or_else(|| CliError::Usage(format!("{} is not a file", file.display())))?;
-    // The path is composed, and the name must equal its end.
+    // The name then equals the end of the path.
     let has_path = options.iter().any(|(option, _)| *option == "path");
     let name = if has_path { composed(&name) } else { name };
     if let Ok(metadata) = tokio::fs::metadata(file).await {
@@ -68,22 +61,7 @@ pub async fn add(client: &Client, file: &Path, options: &[(&str, String)]) -> Re
         }
     }
     let query = [&[("name", name)], options].concat();
-    let mut retries = 0;
-    loop {
-        match client.upload(&["documents"], &query, file).await {
-            Err(error) if is_busy(&error) && retries < RETRIES_MAX => {
-                sleep(BACKOFF.pause(retries, fastrand::f64())).await;
-                retries += 1;
-            }
-            answer => return document_of(answer?),
-        }
-    }
-}
-
-/// Whether the node has refused a request because of its load.
-fn is_busy(error: &CliError) -> bool {
-    let codes = [Code::TooManyRequests, Code::ActorOverloaded, Code::PeerOverloaded];
-    codes.into_iter().any(|code| error.has_code(code))
+    document_of(client.upload(&["documents"], &query, file).await?)
 }
 
 /// Waits until a document is ready or has failed.
