@@ -82,10 +82,13 @@ impl DocumentsHandle {
             let bytes_max = QUESTION_BYTES_MAX;
             return Err(DocumentError::Question { bytes, bytes_max });
         }
-        let mut entries = Vec::new();
+        let mut entries: Vec<Arc<Entry>> = Vec::new();
         for id in search.documents.iter().collect::<BTreeSet<_>>() {
             entries.push(self.entry(*id, principal).await?);
         }
+        // Several IDs may be versions of one document.
+        entries.sort_by_key(|entry| entry.record.id);
+        entries.dedup_by_key(|entry| entry.record.id);
         if search.documents.is_empty() {
             entries.extend(self.view().visible(principal).cloned());
         }

@@ -126,9 +126,7 @@ impl DocumentsHandle {
         principal: &Principal,
         deadline: Deadline,
     ) -> Result<(Rows, Vec<TableSource>), DocumentError> {
-        for id in documents {
-            self.text_of(*id, principal, deadline).await?;
-        }
+        let documents = self.read_versions(documents, principal, deadline).await?;
         let mut entries = self.with_tables(principal);
         entries.retain(|entry| documents.is_empty() || documents.contains(&entry.record.id));
         let files = named(entries);
@@ -213,9 +211,7 @@ impl DocumentsHandle {
         principal: &Principal,
         deadline: Deadline,
     ) -> Result<Listing, DocumentError> {
-        for id in documents {
-            self.text_of(*id, principal, deadline).await?;
-        }
+        let documents = self.read_versions(documents, principal, deadline).await?;
         let mut files = named(self.with_tables(principal));
         files.retain(|(_, entry)| match documents.is_empty() {
             true => entry.record.passing_until.is_none(),
@@ -259,6 +255,21 @@ impl DocumentsHandle {
         }
         listing.text = Some(text.trim_end().to_owned()).filter(|text| !text.is_empty());
         Ok(listing)
+    }
+
+    /// The present versions of these documents, once they are read.
+    async fn read_versions(
+        &self,
+        documents: &[DocumentId],
+        principal: &Principal,
+        deadline: Deadline,
+    ) -> Result<Vec<DocumentId>, DocumentError> {
+        let mut present = Vec::new();
+        for id in documents {
+            let (entry, _) = self.text_of(*id, principal, deadline).await?;
+            present.push(entry.record.id);
+        }
+        Ok(present)
     }
 
     /// The documents that may have tables, in the order in which they get their names.

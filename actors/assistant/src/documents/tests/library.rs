@@ -203,6 +203,32 @@ async fn a_version_replaces_the_former_one_which_citations_still_open() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn the_id_of_a_replaced_version_means_the_present_one_in_searches_and_sql() {
+    let (_folder, store) = store();
+    let (bed, ada) = (bed(&store).await, named("ada", Role::User));
+    let old = bed.put("rents.csv", "Flat,Rent\nA,900\nB,700\n", &ada).await.id;
+    let new = bed.put("rents.csv", "Flat,Rent\nA,950\nB,700\n", &ada).await.id;
+    let (documents, deadline) = (&bed.documents, Deadline::within(PATIENCE));
+    let (rows, _) = documents
+        .query("SELECT max(Rent) FROM rents", &[old], Vec::new(), &ada, deadline)
+        .await
+        .unwrap();
+    assert!(rows.as_markdown().contains("950"));
+    let listed = documents.list_tables(&[old], &ada, deadline).await.unwrap();
+    assert!(listed.text.unwrap().contains("950"));
+    let search = |ids: &[DocumentId]| Search {
+        text: "rent".to_owned(),
+        documents: ids.to_vec(),
+        ..Search::default()
+    };
+    assert_eq!(
+        documents.search(&search(&[old, new]), &ada).await.unwrap(),
+        documents.search(&search(&[new]), &ada).await.unwrap()
+    );
+    bed.root.shutdown().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn uploads_to_one_path_take_turns_and_keep_twenty_versions() {
     let (_folder, store) = store();
     let bed = bed(&store).await;
