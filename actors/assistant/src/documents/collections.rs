@@ -110,8 +110,9 @@ impl DocumentsHandle {
         Err(DocumentError::NotEmpty(name.clone()))
     }
 
-    /// Erases the documents of a removed user. Those in collections that other people own or read stay under the pseudonym, and
-    /// administrators manage such collections of the user. Returns the number of removed documents, and the collections that stay.
+    /// Erases the documents of a removed user. Present versions in collections that other people own or read stay under the
+    /// pseudonym, and administrators manage such collections of the user. Returns the number of removed documents, and the
+    /// collections that stay.
     ///
     /// # Errors
     /// When a write fails. The erasure can be repeated.
@@ -152,13 +153,16 @@ impl DocumentsHandle {
             if !is_erased(&document.giver) {
                 continue;
             }
-            if of_others.contains(&document.collection) {
+            if let Some(version) = document.version.as_ref().filter(|_| !document.is_present()) {
+                // No list shows it to an administrator, and the present version may be another person's.
+                trees.remove_replaced(document.id, version).await?;
+            } else if of_others.contains(&document.collection) {
                 let rename = |record: &mut DocumentRecord| pseudonym.clone_into(&mut record.giver.name);
                 trees.change(document.id, rename).await?;
                 kept.insert(document.collection.to_string());
             } else {
                 trees.remove(document, false).await?;
-                removed += usize::from(document.is_present());
+                removed += 1;
             }
         }
         for name in private {

@@ -7,7 +7,7 @@ use troupe_runtime::Deadline;
 use troupe_store::replicated::{RecordKey, WRITE_WITHIN};
 use troupe_store::{RecordBatch, ReplicatedTree, Store, StoreError, TreeFeed, WriteError};
 
-use super::{CollectionRecord, DocumentRecord, Stage};
+use super::{CollectionRecord, DocumentRecord, Stage, Version};
 use crate::documents::error::DocumentError;
 
 pub const DOCUMENTS_TREE: &str = "documents";
@@ -265,6 +265,23 @@ impl DocumentTrees {
             {
                 self.collections.remove_into(batch, known.name.as_str());
             }
+            Ok(())
+        };
+        self.write_decided(remove).await
+    }
+
+    /// Removes a replaced version, and leaves the others.
+    ///
+    /// # Errors
+    /// When the write fails.
+    pub async fn remove_replaced(&self, id: DocumentId, version: &Version) -> Result<(), WriteError> {
+        let remove = |batch: &mut RecordBatch| -> Result<(), WriteError> {
+            let mut ids = self.guarded_versions(batch, &version.key)?;
+            if ids.contains(&id) {
+                ids.retain(|other| *other != id);
+                self.paths.put_into(batch, &version.key, &ids)?;
+            }
+            self.documents.remove_into(batch, &id.to_string());
             Ok(())
         };
         self.write_decided(remove).await

@@ -261,6 +261,7 @@ async fn an_erasure_leaves_the_library_of_a_team_to_the_administrators() {
     let bed = bed(&store).await;
     let ((ada, as_ada), (bob, as_bob)) = (user("ada", &[]), user("bob", &["sales"]));
     bed.publish(&[&ada, &bob], 0);
+    let draft = bed.put("plan.txt", "The harbour is silted.", &as_ada).await;
     bed.put("plan.txt", "The harbour is dredged.", &as_ada).await;
     bed.add("diary.txt", b"The harbour was quiet.", Some("own"), &as_ada)
         .await;
@@ -269,6 +270,7 @@ async fn an_erasure_leaves_the_library_of_a_team_to_the_administrators() {
     let erased = bed.documents.erase(&[as_ada.identity()], "erased-1").await;
     assert_eq!(erased.unwrap(), (1, texts(&["team"])));
     assert_eq!(bed.documents.list(None, &as_bob)[0].owner, "erased-1");
+    assert!(bed.documents.file_of_any(draft.id).await.is_err());
     assert_eq!(bed.documents.view().collections.len(), 1);
     let admin = named("eve", Role::Admin);
     bed.grant([&[], &[], &["group:sales"]], &admin).await.unwrap();
