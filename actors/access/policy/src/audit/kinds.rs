@@ -189,9 +189,14 @@ fn entry_of(
     }
     if tree == COLLECTIONS {
         // An erasure would not find the owner's name here.
-        changes.retain(|(field, ..)| !field.starts_with("owner.") && field != "is_closed");
-        // A new private collection gives nobody a right.
-        if former.is_none() && changes.iter().all(|(_, _, to)| to.as_deref() == Some("false")) {
+        changes.retain(|(field, ..)| {
+            !field.starts_with("owner.") && field != "is_closed" && field != "is_orphaned"
+        });
+        // A private collection comes and goes without a change of rights, and its name must not outlast an erasure.
+        let is_private = changes
+            .iter()
+            .all(|(_, from, to)| from.as_deref().or(to.as_deref()) == Some("false"));
+        if is_private && (former.is_none() || new.is_none()) {
             return None;
         }
     }
