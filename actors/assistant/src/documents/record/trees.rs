@@ -17,7 +17,7 @@ const SCHEMA_VERSION: u16 = 1;
 /// Attempts of a change when another writer changes the record at the same time.
 const CHANGE_TRIES: u32 = 16;
 /// Versions of a document, with the present one. A further version removes the oldest.
-const VERSIONS_MAX: usize = 20;
+const VERSIONS_MAX: usize = 100;
 
 /// A changed record: its key and its new value.
 #[expect(clippy::large_enum_variant, reason = "there is one at a time")]

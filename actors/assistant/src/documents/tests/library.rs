@@ -229,13 +229,13 @@ async fn the_id_of_a_replaced_version_means_the_present_one_in_searches_and_sql(
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn uploads_to_one_path_take_turns_and_keep_twenty_versions() {
+async fn uploads_to_one_path_take_turns_and_keep_a_hundred_versions() {
     let (_folder, store) = store();
     let bed = bed(&store).await;
     let [ada, bob] = ["ada", "bob"].map(|name| named(name, Role::User));
     let of_bob = bed.upload("personal", "log.txt", "Bob's.", &bob).await.unwrap();
     let mut numbers = Vec::new();
-    for round in 0..11 {
+    for round in 0..51 {
         let (one, other) = (format!("One {round}."), format!("Other {round}."));
         let (one, other) = tokio::join!(
             bed.upload("personal", "log.txt", &one, &ada),
@@ -244,13 +244,13 @@ async fn uploads_to_one_path_take_turns_and_keep_twenty_versions() {
         numbers.extend([one.unwrap().version, other.unwrap().version]);
     }
     numbers.sort_unstable();
-    assert!(numbers.into_iter().eq(1..=22));
+    assert!(numbers.into_iter().eq(1..=102));
     let listed = bed.documents.list(None, &ada);
-    assert_eq!((listed.len(), listed[0].version), (1, 22));
+    assert_eq!((listed.len(), listed[0].version), (1, 102));
     assert_eq!(bed.documents.list(None, &bob)[0].id, of_bob.id);
     assert_eq!(
         (bed.documents.count(), bed.documents.view().documents.len()),
-        (2, 21)
+        (2, 101)
     );
     bed.root.shutdown().await;
 }
