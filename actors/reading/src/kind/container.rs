@@ -14,6 +14,9 @@ pub type Found = Result<Kind, &'static str>;
 /// An archive, by the names in its directory, which stand at its end uncompressed.
 pub fn of_archive(file: &[u8]) -> Found {
     let directory = &file[file.len().saturating_sub(DIRECTORY_BYTES)..];
+    // Some programs write backslashes.
+    let slashed = |byte: &u8| if *byte == b'\\' { b'/' } else { *byte };
+    let directory: Vec<u8> = directory.iter().map(slashed).collect();
     let has = |name: &[u8]| directory.windows(name.len()).any(|bytes| bytes == name);
     // OpenDocument and EPUB begin with their media type, uncompressed.
     let begins_with = |media_type: &[u8]| {

@@ -349,6 +349,7 @@ mod tests {
         assert_eq!(of("report.xls", None, b"<\0h\0t\0m\0l\0>\0"), Kind::Html);
         assert_eq!(of("main.rs", None, b"fn main() {}"), Kind::Text);
         assert_eq!(of("x", None, b"PK\x03\x04..word/document.xml"), Kind::Docx);
+        assert_eq!(of("x", None, b"PK\x03\x04..xl\\workbook.xml"), Kind::Xlsx);
         assert_eq!(of("x", Some("text/html"), b"<p>x</p>"), Kind::Html);
     }
 
