@@ -11,7 +11,7 @@
 //! - `archive`: XML in archives; `comments`: comments of Office files
 //! - [`tables`]: cells, rows and totals; [`sql`]: the tables of a text as a database
 //! - [`rendering`]: a page of a PDF as a picture
-//! - [`frames`]: what was read, on its way between processes
+//! - [`frames`]: what was read, on its way between processes; [`omissions`]: what was not read, and where
 //! - here: the parts of a document, and the choice of the reader
 
 mod archive;
@@ -26,6 +26,7 @@ pub mod kind;
 mod mail;
 mod numbering;
 mod office;
+pub mod omissions;
 mod opendocument;
 mod page;
 mod pdf;
@@ -67,7 +68,8 @@ pub enum Part {
     PageEnd,
     /// The name of the encoding in which a text was read.
     Encoding(String),
-    /// Something that the file has and the text lacks, as a noun phrase: "hidden text", "an embedded Visio drawing".
+    /// Something that the file has and the text lacks, as a noun phrase: "hidden text", "an embedded Visio drawing". It is on
+    /// the current page, if there is one.
     Unread(String),
     /// A whole sentence about how the file was read, to be shown with the document.
     Remark(String),
@@ -152,6 +154,7 @@ fn read_within(
         Kind::Rtf => rtf::read(&file, sink),
         Kind::Html => {
             let text = charset::reported(&file, charset.or_else(|| charset::of_page(&file)), sink)?;
+            drop(file);
             page::read(&text, sink)
         }
         Kind::Markdown | Kind::Text => {

@@ -6,7 +6,8 @@ use mail_parser::decoders::base64::base64_decode;
 use mail_parser::decoders::quoted_printable::quoted_printable_decode;
 use mail_parser::{Address, Encoding, Message, MessageParser, MessagePart, MimeHeaders, PartType};
 
-use super::{DEPTH_MAX, Kind, Part, ReadError, Sink, charset, page, read_within};
+use super::omissions::Omissions;
+use super::{DEPTH_MAX, Kind, KindError, Part, ReadError, Sink, charset, page, read_within};
 
 /// Attachments that are read.
 const ATTACHMENTS_MAX: usize = 64;
@@ -43,41 +44,64 @@ pub fn read(file: &[u8], depth: usize, sink: &mut Sink<'_>) -> Result<(), ReadEr
         text.push_str("\n\n");
     }
     sink(Part::Text(text))?;
-    for attached in mail.attachments().take(ATTACHMENTS_MAX) {
+    for (number, attached) in mail.attachments().enumerate() {
         let name = attached.attachment_name().unwrap_or("without a name");
         sink(Part::Text(format!("\n\n## Attachment: {name}\n\n")))?;
-        let (file, kind) = match &attached.body {
-            PartType::Message(mail) => (mail.raw_message().to_vec(), Ok(Kind::Mail)),
-            _ => {
-                let file = original(&mail, attached).unwrap_or_else(|| attached.contents().to_vec());
-                let kind = Kind::of(name, None, &file);
-                (file, kind)
-            }
+        let read = if number >= ATTACHMENTS_MAX {
+            Err(ReadError::TooMuch(format!(
+                "only the first {ATTACHMENTS_MAX} attachments are read"
+            )))
+        } else if depth >= DEPTH_MAX {
+            Err(ReadError::TooMuch(format!(
+                "it is nested in more than {DEPTH_MAX} files"
+            )))
+        } else {
+            read_attached(&mail, attached, name, depth + 1, sink)
         };
-        let kind = match kind {
-            Ok(kind) => kind,
-            // The reason is part of the text, as the error is for a separate file.
+        match read {
+            Ok(()) => {}
+            Err(ReadError::Stopped) => return read,
+            // An attachment costs only itself. A receiver that has failed fails again here.
             Err(reason) => {
                 sink(Part::Text(format!("({reason})\n")))?;
-                continue;
+                sink(Part::Unread(format!("the attachment {name} ({reason})")))?;
             }
-        };
-        if depth >= DEPTH_MAX {
-            continue;
         }
-        // The pages of attachments do not count as pages of the email, nor is their encoding that of the email.
-        let mut within = |part: Part| match part {
-            Part::Pages(_) | Part::PageEnd | Part::Encoding(_) => Ok(()),
+    }
+    Ok(())
+}
+
+fn read_attached(
+    mail: &Message<'_>,
+    attached: &MessagePart<'_>,
+    name: &str,
+    depth: usize,
+    sink: &mut Sink<'_>,
+) -> Result<(), ReadError> {
+    let (file, kind) = match &attached.body {
+        PartType::Message(mail) => (mail.raw_message().to_vec(), Kind::Mail),
+        _ => {
+            let file = original(mail, attached).unwrap_or_else(|| attached.contents().to_vec());
+            let kind = Kind::of(name, None, &file).map_err(|error| {
+                let (KindError::Unknown { is, .. } | KindError::Mismatch { is, .. }) = error;
+                ReadError::Unclear(format!("the file is {is}"))
+            })?;
+            (file, kind)
+        }
+    };
+    let encoding = declared(attached).and_then(|label| charset::credible(&file, label));
+    let mut omissions = Omissions::default();
+    read_within(kind, encoding, file, depth, &mut |part| {
+        omissions.follow(&part);
+        match part {
+            // The pages of attachments do not count as pages of the email, nor is their encoding that of the email.
+            Part::Pages(_) | Part::PageEnd | Part::Encoding(_) | Part::Unread(_) => Ok(()),
             Part::Remark(remark) => sink(Part::Remark(format!("Attachment {name}: {remark}"))),
             part => sink(part),
-        };
-        let encoding = declared(attached).and_then(|label| charset::credible(&file, label));
-        match read_within(kind, encoding, file, depth + 1, &mut within) {
-            // An unreadable attachment is left out.
-            Err(ReadError::Locked | ReadError::Damaged(_)) => {}
-            Err(ReadError::Unclear(reason)) => sink(Part::Text(format!("({reason})\n")))?,
-            read => read?,
         }
+    })?;
+    for what in omissions.phrases() {
+        sink(Part::Unread(format!("{what} in the attachment {name}")))?;
     }
     Ok(())
 }
@@ -132,6 +156,8 @@ fn people(who: &Address<'_>) -> String {
 #[cfg(test)]
 mod tests {
     #![allow(clippy::unwrap_used)]
+    use base64::prelude::{BASE64_STANDARD, Engine};
+
     use super::*;
 
     fn text(mail: &[u8]) -> String {
@@ -155,6 +181,47 @@ mod tests {
             text(silent).contains("José Müller zahlt im Café."),
             "{}",
             text(silent)
+        );
+    }
+
+    /// A mail with these attachments.
+    fn with(files: &[(&str, &[u8])]) -> Vec<u8> {
+        let mut mail = "Subject: a\r\nContent-Type: multipart/mixed; boundary=x\r\n\r\n".to_owned();
+        for (name, file) in files {
+            mail.push_str(&format!(
+                "--x\r\nContent-Type: application/octet-stream\r\nContent-Disposition: attachment; filename={name}\r\n\
+                 Content-Transfer-Encoding: base64\r\n\r\n{}\r\n",
+                BASE64_STANDARD.encode(file)
+            ));
+        }
+        (mail + "--x--\r\n").into_bytes()
+    }
+
+    #[test]
+    fn whatever_is_skipped_is_named() {
+        let unread = |mail: &[u8]| crate::flow::collected(|sink| read(mail, 0, sink)).1;
+        let locked = include_bytes!("../samples/locked.pdf");
+        assert_eq!(
+            unread(&with(&[
+                ("pay.pdf", locked),
+                ("a.html", b"<p hidden>Sold"),
+                ("a.gz", b"\x1F\x8B\0\0")
+            ])),
+            [
+                &format!("the attachment pay.pdf ({})", ReadError::Locked),
+                "hidden text in the attachment a.html",
+                "the attachment a.gz (the file is an archive: unpack it and add its files)"
+            ]
+        );
+        assert_eq!(
+            unread(&with(&[("a.txt", b"Hello".as_slice()); ATTACHMENTS_MAX + 1])),
+            ["the attachment a.txt (only the first 64 attachments are read)"]
+        );
+        let forwarded = (0..=DEPTH_MAX).fold(with(&[]), |mail, _| with(&[("a.eml", &mail)]));
+        let notes = unread(&forwarded);
+        assert!(
+            notes[0].contains("a.eml (it is nested in more than 3 files)"),
+            "{notes:?}"
         );
     }
 

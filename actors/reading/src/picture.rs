@@ -4,7 +4,7 @@ use std::io::Cursor;
 
 use image::ImageReader;
 
-use super::{Part, ReadError, Sink};
+use super::{PAGES_MAX, Part, ReadError, Sink};
 
 /// Pages of a TIFF that are read.
 const TIFF_PAGES_MAX: usize = 500;
@@ -17,9 +17,13 @@ const SUBFILE_TYPE: u16 = 254;
 const PREVIEW: u32 = 1;
 
 pub fn read(file: Vec<u8>, sink: &mut Sink<'_>) -> Result<(), ReadError> {
-    let pages = tiff_pages(&file);
+    let mut pages = tiff_pages(&file);
     if pages.len() < 2 {
         return sink(Part::Picture(file));
+    }
+    if pages.len() > TIFF_PAGES_MAX {
+        pages.truncate(TIFF_PAGES_MAX);
+        sink(Part::Unread(format!("pages after the first {TIFF_PAGES_MAX}")))?;
     }
     sink(Part::Pages(pages.len() as u32))?;
     for page in pages {
@@ -34,11 +38,17 @@ pub fn read(file: Vec<u8>, sink: &mut Sink<'_>) -> Result<(), ReadError> {
 
 /// Whether a picture within a document is one whose text can be read.
 pub fn is_readable(picture: &[u8]) -> bool {
-    let reader = ImageReader::new(Cursor::new(picture)).with_guessed_format().ok();
-    let size = reader.and_then(|reader| reader.into_dimensions().ok());
-    size.is_some_and(|(width, height)| {
+    dimensions(picture).is_some_and(|(width, height)| {
         width.min(height) >= SIDE_MIN && u64::from(width) * u64::from(height) >= PIXELS_MIN
     })
+}
+
+/// The width and height in pixels; nothing for a format that cannot be decoded.
+pub fn dimensions(picture: &[u8]) -> Option<(u32, u32)> {
+    let reader = ImageReader::new(Cursor::new(picture))
+        .with_guessed_format()
+        .ok()?;
+    reader.into_dimensions().ok()
 }
 
 /// Where the pages of a TIFF begin, as the file writes it; none for other pictures.
@@ -53,7 +63,7 @@ fn tiff_pages(file: &[u8]) -> Vec<[u8; 4]> {
     let long_at = |at: usize| file.get(at..)?.first_chunk::<4>().copied();
     let (mut pages, mut next) = (Vec::new(), long_at(4));
     // Damaged files may contain cycles.
-    for _ in 0..TIFF_PAGES_MAX {
+    for _ in 0..PAGES_MAX {
         let Some(page) = next.filter(|page| !pages.contains(page)) else {
             break;
         };
@@ -135,6 +145,12 @@ mod tests {
         })
         .unwrap();
         assert_eq!((shades, ends), (vec![10, 20, 30], 3));
+    }
+
+    #[test]
+    fn pages_beyond_the_limit_are_named() {
+        let (_, unread) = crate::flow::collected(|sink| read(tiff(&[0; TIFF_PAGES_MAX + 1]), sink));
+        assert_eq!(unread, ["pages after the first 500"]);
     }
 
     #[test]

@@ -3,45 +3,43 @@
 use std::collections::HashSet;
 
 use troupe_protocol::text::shortened;
+use troupe_reading::omissions::Omissions;
 
 use crate::words::analysis::runs;
 
 /// Limits of what a record holds: a file decides what readers report.
-const ITEMS_MAX: usize = 10;
-const ITEM_CHARS_MAX: usize = 300;
+const REMARKS_MAX: usize = 10;
+const REMARK_CHARS_MAX: usize = 300;
 /// A line with fewer words says too little about where it came from.
 const LINE_WORDS_MIN: usize = 3;
 
 #[derive(Debug, Default)]
 pub struct Notes {
-    unread: Vec<String>,
+    pub omissions: Omissions,
     remarks: Vec<String>,
 }
 
 impl Notes {
-    /// Adds a part that was not read, as a noun phrase.
-    pub fn unread(&mut self, part: &str) {
-        add(&mut self.unread, part);
-    }
-
     /// Adds a sentence.
     pub fn remark(&mut self, sentence: &str) {
-        add(&mut self.remarks, sentence);
+        let mut sentence = shortened(&sentence.replace(char::is_control, " "), REMARK_CHARS_MAX);
+        if self.remarks.len() >= REMARKS_MAX && !self.remarks.contains(&sentence) {
+            "Further notes are not shown.".clone_into(&mut sentence);
+        }
+        if !self.remarks.contains(&sentence) {
+            self.remarks.push(sentence);
+        }
+    }
+
+    /// What was not read, as a list.
+    pub fn unread(&self) -> Option<String> {
+        Some(self.omissions.phrases().join("; ")).filter(|list| !list.is_empty())
     }
 
     pub fn sentences(mut self) -> Vec<String> {
-        if !self.unread.is_empty() {
-            self.remarks
-                .push(format!("Not read: {}.", self.unread.join("; ")));
-        }
+        let unread = self.unread().map(|list| format!("Not read: {list}."));
+        self.remarks.extend(unread);
         self.remarks
-    }
-}
-
-fn add(items: &mut Vec<String>, item: &str) {
-    let item = shortened(&item.replace(char::is_control, " "), ITEM_CHARS_MAX);
-    if items.len() < ITEMS_MAX && !items.contains(&item) {
-        items.push(item);
     }
 }
 

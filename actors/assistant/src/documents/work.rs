@@ -212,6 +212,7 @@ impl Work<'_> {
         let (mut unseen, mut look) = (String::new(), None);
         let (mut encoding, mut notes, mut refusal) = (None, Notes::default(), None);
         while let Some(part) = reading.next().await.map_err(DocumentError::from)? {
+            notes.omissions.follow(&part);
             match part {
                 Part::Pages(count) => {
                     pages = count;
@@ -233,12 +234,12 @@ impl Work<'_> {
                     }
                     Err(reason) => {
                         unseen = format!(", and its images could not be read ({reason})");
-                        notes.unread(&format!("images ({reason})"));
+                        notes.omissions.add(&format!("images ({reason})"));
                         refusal = Some(reason);
                     }
                 },
                 Part::Encoding(name) => encoding = encoding.or(Some(name)),
-                Part::Unread(part) => notes.unread(&part),
+                Part::Unread(_) => {}
                 Part::Remark(sentence) => notes.remark(&sentence),
                 Part::PageEnd => {
                     text.end_page(pages);
@@ -248,6 +249,9 @@ impl Work<'_> {
             }
         }
         if !text.text.chars().any(char::is_alphanumeric) && look.is_none() {
+            if let Some(unread) = notes.unread().filter(|_| refusal.is_none()) {
+                unseen = format!("{unseen}. Not read: {unread}");
+            }
             return Err(DocumentError::NoText(unseen).into());
         }
         if let (Some(reason), Some(derived)) = (refusal, record.derived()) {

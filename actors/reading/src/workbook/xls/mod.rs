@@ -52,9 +52,6 @@ pub fn read(file: Vec<u8>, sink: &mut Sink<'_>) -> Result<(), ReadError> {
         };
     }
     begin(workbook.sheets.len(), sink)?;
-    if has_objects {
-        sink(Part::Unread(EMBEDDED_OBJECT.to_owned()))?;
-    }
     for (name, is_hidden, offset) in &workbook.sheets {
         let mut sheet = Sheet::new(name, *is_hidden);
         let own = stream.get(*offset..).unwrap_or_default();
@@ -74,6 +71,9 @@ pub fn read(file: Vec<u8>, sink: &mut Sink<'_>) -> Result<(), ReadError> {
             sheet.keep_intact(Err(ReadError::Damaged(format!("the sheet {name:?} has no end"))))?;
         }
         sheet.finish([], sink)?;
+    }
+    if has_objects {
+        sink(Part::Unread(EMBEDDED_OBJECT.to_owned()))?;
     }
     Ok(())
 }
