@@ -156,6 +156,13 @@ fn deeply_nested_web_page_is_refused_at_once() {
 }
 
 #[test]
+fn web_page_that_would_not_fit_into_memory_is_refused_at_once() {
+    let page = "<td a=1 b=2 c=3 d=4>5".repeat(500_001).into_bytes();
+    let refused = read(Kind::Html, None, page, &mut |_| Ok(()));
+    assert!(matches!(refused, Err(ReadError::TooLarge(limit)) if limit.starts_with("3000000 HTML nodes")));
+}
+
+#[test]
 fn email_is_read_with_its_attachments() {
     let text = pages("letter.eml", LETTER).remove(0);
     assert_says(

@@ -16,6 +16,10 @@ use layout::{Display, GAP_PIXELS_MIN, Inherited, display, inherit};
 
 /// Nested elements in a web page. The parser's time grows with the square of their number; browsers stop at 512.
 const NESTED_ELEMENTS_MAX: usize = 5_000;
+/// So many nodes with 64 MiB of text take up to 900 MB, which the reading process has.
+const NODES_MAX: usize = 3_000_000;
+/// A shorter image in the address of an element is an icon, in bytes.
+const IMAGE_BYTES_MIN: usize = 4096;
 /// A table with longer cells only arranges the page, in characters.
 const CELL_CHARS_MAX: usize = 600;
 /// Classes of one element.
@@ -37,11 +41,28 @@ fn nested_elements(page: &str) -> usize {
     deepest
 }
 
+/// The number of elements, attributes and texts.
+fn nodes(page: &str) -> usize {
+    let mut count = 0;
+    for piece in page.split('<').skip(1) {
+        let (tag, text) = piece.split_once('>').unwrap_or_default();
+        if tag.starts_with(|first: char| first != '/') {
+            count += 1 + tag.matches('=').count();
+        }
+        count += usize::from(!text.is_empty());
+    }
+    count
+}
+
 pub fn read(page: &str, sink: &mut Sink<'_>) -> Result<(), ReadError> {
     if nested_elements(page) > NESTED_ELEMENTS_MAX {
         return Err(ReadError::TooLarge(format!(
             "{NESTED_ELEMENTS_MAX} nested elements"
         )));
+    }
+    if nodes(page) > NODES_MAX {
+        let limit = format!("{NODES_MAX} HTML nodes (elements, attributes and texts)");
+        return Err(ReadError::TooLarge(limit));
     }
     let dom = html5ever::parse_document(RcDom::default(), Default::default()).one(page);
     let mut reader = Reader::default();
@@ -60,6 +81,7 @@ pub fn read(page: &str, sink: &mut Sink<'_>) -> Result<(), ReadError> {
             true
         }
     });
+    drop(dom);
     let body = reader.flow.take_blocks();
     reader.flow.send(body, sink)
 }
@@ -217,6 +239,9 @@ impl Reader {
             "math" => self.equation.start("math"),
             "iframe" | "frame" => self.flow.unread.extend(["an embedded web page"]),
             "object" | "embed" | "video" | "audio" => self.flow.unread.extend([flow::OBJECT]),
+            "img" if attribute(node, "src").is_some_and(|image| image.len() >= IMAGE_BYTES_MIN) => {
+                self.flow.unread.extend(["an embedded image"]);
+            }
             "ol" | "ul" | "menu" => {
                 let children = node.children.borrow();
                 let items = children.iter().filter(|child| tag_of(child) == "li").count() as i64;
@@ -315,16 +340,19 @@ impl Reader {
                         .and_then(|span| span.trim().parse().ok())
                         .unwrap_or(1)
                 };
-                let cell = Cell {
+                let mut cell = Cell {
                     blocks: self.flow.close(),
                     rows: span("rowspan"),
                     columns: span("colspan"),
                 };
+                cell.blocks.shrink_to_fit();
                 match self.tables.last_mut().and_then(|rows| rows.last_mut()) {
                     Some(row) => row.push(cell),
                     None => self.flow.add(cell.blocks),
                 }
             }
+            // The cells of the next rows take the place of these nodes in memory.
+            "tr" => node.children.borrow_mut().clear(),
             "table" => self.end_table(),
             _ => {}
         }
