@@ -10,7 +10,7 @@ use unpdf::parser::backend::{GlyphAdvance, PdfBackend, RawBackend, ResourceScope
 use super::geometry::Point;
 
 /// The width of an average letter, and of one whose font gives none, in type sizes.
-const USUAL_WIDTH: f32 = 0.5;
+pub const USUAL_WIDTH: f32 = 0.5;
 /// Average widths of fonts whose unit is the type size. Bitmap fonts may have any unit.
 const USUAL_WIDTHS: Range<f32> = 0.1..2.0;
 /// Strings up to this length are decoded once: some programs draw each glyph by itself.
@@ -53,12 +53,24 @@ impl Glyphs {
         }
     }
 
+    /// Whether a word or a part of a number is unknown. Lone unknown glyphs are bullets and spaces.
     pub fn has_unknown(&self) -> bool {
+        let text = |glyph: &Glyph| &self.text[glyph.text.clone()];
+        let is_part = |glyph: &Glyph| text(glyph) == UNKNOWN || text(glyph).starts_with(char::is_numeric);
+        let touch = |one: &Glyph, next: &Glyph| {
+            (next.start.0 - one.end.0).hypot(next.start.1 - one.end.1) < USUAL_WIDTH * one.size
+        };
         self.text.contains(UNKNOWN)
-            && self
-                .all
-                .iter()
-                .any(|glyph| &self.text[glyph.text.clone()] == UNKNOWN)
+            && self.all.windows(3).any(|three| {
+                text(&three[1]) == UNKNOWN
+                    && three.iter().all(is_part)
+                    && three.windows(2).all(|two| touch(&two[0], &two[1]))
+            })
+    }
+
+    /// As in the text layer of a scan, which may have a visible stamp.
+    pub fn are_mostly_invisible(&self) -> bool {
+        2 * self.all.iter().filter(|glyph| glyph.is_invisible).count() > self.all.len()
     }
 
     /// Makes one glyph with this text of the last ones, if they stand on one line.
@@ -140,8 +152,10 @@ impl Font {
     fn decode(&self, backend: &RawBackend, codes: &[u8]) -> Run {
         let run = backend.decode_run(self.scope, &self.name, codes);
         let (mut text, glyphs) = (run.decoded.text, run.glyphs.unwrap_or_default());
-        if run.decoded.suppressed.is_some() && !codes.is_empty() {
-            text = UNKNOWN.to_owned();
+        // Code 0 is the empty box for a character that the font lacks.
+        let is_suppressed = run.decoded.suppressed.is_some() && codes.iter().any(|code| *code != 0);
+        if is_suppressed {
+            text = UNKNOWN.repeat(glyphs.len().max(1));
         }
         let width_of =
             |glyph: &GlyphAdvance| glyph.vertical.map_or(glyph.width, |down| -down.advance) / 1000.0;
@@ -155,11 +169,17 @@ impl Font {
         let count = text.chars().count();
         let is_measured = width > 0.0 || (count == 1 && !glyphs.is_empty());
         let letters = match run.clusters {
-            Some(clusters) if is_measured && text != UNKNOWN => {
-                let clusters = clusters.into_iter();
-                clusters
-                    .map(|one| letter(one.text, glyphs.get(one.glyphs).unwrap_or_default()))
-                    .collect()
+            Some(clusters) if is_measured && !is_suppressed => {
+                let mut letters = Vec::with_capacity(clusters.len());
+                for one in clusters {
+                    let mut letter = letter(one.text, glyphs.get(one.glyphs).unwrap_or_default());
+                    if run.decoded.undecoded_codes > 0 && letter.text.is_empty() && letter.width > 0.0 {
+                        letter.text = text.len()..text.len() + UNKNOWN.len();
+                        text.push_str(UNKNOWN);
+                    }
+                    letters.push(letter);
+                }
+                letters
             }
             _ if count == 0 => vec![letter(0..0, &glyphs)],
             _ if is_measured && count == glyphs.len() => characters

@@ -3,6 +3,7 @@
 //!
 //! - `repair`, `fonts`: characters that `unpdf` does not know
 //! - `drawing`, `glyphs`, `paths`, `geometry`: what a page draws, and where
+//! - `annotations`: values of forms, comments and attached files; `typed`: their place among the glyphs
 //! - `words`, `phrases`, `columns`, `lines`, `table`, `rows`: the steps from glyphs to tables, in this order
 //! - `layout`: these steps together, paragraphs and headings; `wrapping`: words that lines divide
 //!
@@ -25,11 +26,14 @@
 //!
 //! # Restrictions
 //! - Page numbers, headers and footers stay in the text, and so does text that a shape covers. The invisible text of a scan is read.
-//! - Annotations are not read, except for the values of form fields and lines that strike text.
+//! - A form field gives its value, without the format in which a viewer shows it. Comments follow the text of their page.
+//! - Only the pictures of scans are read. Other pictures, JPEG 2000, stamps, handwriting and attached files are named as not read.
+//! - Logos, lone symbols that their font does not name, and letters that are drawn as shapes are left out without a note.
 //! - Two short blocks side by side with the same line spacing may become a table. Dense forms do not always keep their columns.
 //! - A cell that spans several columns or rows stands in one of them. Formulas of several lines are read line by line.
 //! - A hyphen at the end of a line between two small letters is removed, also that of "well-known".
 
+mod annotations;
 mod columns;
 mod drawing;
 mod fonts;
@@ -42,6 +46,7 @@ mod phrases;
 mod repair;
 mod rows;
 mod table;
+mod typed;
 mod words;
 mod wrapping;
 
@@ -49,8 +54,9 @@ use std::cell::LazyCell;
 use std::ops::ControlFlow;
 
 use unpdf::parser::backend::{PdfBackend, RawBackend};
-use unpdf::{Error, ErrorKind, FormField, PageSelection, PageStreamOptions, ParseEvent, PdfParser};
+use unpdf::{Error, ErrorKind, PageSelection, PageStreamOptions, ParseEvent, PdfParser};
 
+use self::annotations::{Annotation, Annotations};
 use super::{Part, ReadError, Sink, announce, picture, seen};
 
 const UNDECODED: &str = "text that cannot be decoded";
@@ -60,81 +66,97 @@ const LETTERS_MIN: usize = 24;
 /// of a scan that was read before has more.
 const COVERED_MIN: f32 = 0.2;
 const SCAN_LETTERS_MAX: usize = 200;
+/// Pictures that cover less of a page are logos.
+const LOGOS_COVER_MAX: f32 = 0.02;
 /// Smaller pictures hold no text that could be read, in pixels.
 const PICTURE_SIDE_MIN: u32 = 64;
 /// Scans come in strips at times; of a page so many pictures are read.
 const PICTURES_MAX: usize = 16;
 
 pub fn read(file: Vec<u8>, sink: &mut Sink<'_>) -> Result<(), ReadError> {
-    let file = repair::repaired(file);
+    let mut annotations = Annotations::default();
+    let file = repair::repaired(file, |document| annotations = annotations::of(document));
     let backend = RawBackend::load_bytes(&file).map_err(|error| unreadable(&error))?;
     let pages = backend.pages();
     if pages.is_empty() {
         return Err(ReadError::Damaged("the PDF has no pages".to_owned()));
     }
-    let count = pages.len() as u32;
     announce(pages.len(), "pages", sink)?;
     // Only scans need it.
     let parser = LazyCell::new(|| PdfParser::from_bytes(&file).ok());
     let mut layout = layout::Layout::default();
-    let (mut failure, mut is_any_read, mut is_incomplete) = (None, false, false);
+    let (mut failure, mut is_any_read) = (None, false);
     for (number, page) in pages {
         // One bad page costs only itself.
-        let drawing = drawing::of(&backend, page).unwrap_or_else(|error| {
+        let mut drawing = drawing::of(&backend, page).unwrap_or_else(|error| {
             failure.get_or_insert(error);
-            drawing::Drawing::default()
+            drawing::Drawing {
+                is_incomplete: true,
+                ..drawing::Drawing::default()
+            }
         });
-        is_incomplete |= drawing.is_incomplete;
+        let mut unread = Vec::from_iter(drawing.is_incomplete.then(|| UNDECODED.to_owned()));
+        let (mut comments, mut typed_letters) = (String::new(), 0);
+        for annotation in annotations.by_page.remove(&page).unwrap_or_default() {
+            match annotation {
+                Annotation::Typed(area, text) => {
+                    typed_letters += letters_in_words(&text);
+                    typed::insert(
+                        &mut drawing.glyphs,
+                        area,
+                        &text,
+                        backend.page_rotation(page) as i16,
+                    );
+                }
+                Annotation::Comment(comment) => comments.extend(["\n\n", &comment.in_text()]),
+                Annotation::Unread(what) => unread.push(what),
+            }
+        }
         let covered = drawing.covered;
+        let has_text_layer = covered >= COVERED_MIN && drawing.glyphs.are_mostly_invisible();
         let text = layout.text(drawing);
-        let letters = letters_in_words(&text);
-        is_any_read |= !text.is_empty();
-        sink(Part::Text(text))?;
-        let is_scan = (covered > 0.0 && letters < LETTERS_MIN)
-            || (covered >= COVERED_MIN && letters < SCAN_LETTERS_MAX);
-        if is_scan && let Some(parser) = &*parser {
-            for picture in pictures_on(parser, number) {
-                is_any_read = true;
-                sink(Part::Picture(picture))?;
-            }
+        if std::mem::take(&mut layout.has_hidden_text) {
+            unread.push(seen::HIDDEN_TEXT.to_owned());
         }
-        if number == count {
-            let filled = filled_in(&backend.acroform_fields());
-            if !filled.is_empty() {
-                sink(Part::Text(filled))?;
-            }
+        // What is typed on a scan does not make it a text.
+        let letters = || letters_in_words(&text).saturating_sub(typed_letters);
+        let is_scan = (covered > 0.0 && letters() < LETTERS_MIN)
+            || (covered >= COVERED_MIN && letters() < SCAN_LETTERS_MAX);
+        let (pictures, are_all_read) = match is_scan.then(|| parser.as_ref()).flatten() {
+            Some(parser) => pictures_on(parser, number),
+            None => (Vec::new(), has_text_layer),
+        };
+        if covered > LOGOS_COVER_MAX && !are_all_read {
+            unread.push("images".to_owned());
         }
+        is_any_read |= !text.is_empty() || !pictures.is_empty();
+        sink(Part::Text(text + &comments))?;
+        pictures.into_iter().map(Part::Picture).try_for_each(&mut *sink)?;
+        unread.into_iter().map(Part::Unread).try_for_each(&mut *sink)?;
         sink(Part::PageEnd)?;
     }
     if let Some(error) = failure.as_ref().filter(|_| !is_any_read) {
         return Err(unreadable(error));
     }
-    if is_incomplete || failure.is_some() {
-        sink(Part::Unread(UNDECODED.to_owned()))?;
+    if backend.integrity().pages_incomplete() {
+        sink(Part::Unread("pages that are damaged".to_owned()))?;
     }
-    if layout.has_hidden_text {
-        sink(Part::Unread(seen::HIDDEN_TEXT.to_owned()))?;
-    }
-    Ok(())
+    annotations
+        .unread
+        .into_iter()
+        .map(Part::Unread)
+        .try_for_each(sink)
 }
 
-/// Counts no further than scans need. Single signs are what text recognition leaves of a scan that it could not read.
+/// Single signs are what text recognition leaves of a scan that it could not read.
 fn letters_in_words(text: &str) -> usize {
     let words = text.split(|sign: char| !sign.is_alphanumeric());
     let words = words.filter(|word| word.chars().nth(1).is_some());
-    words.flat_map(str::chars).take(SCAN_LETTERS_MAX).count()
+    words.flat_map(str::chars).count()
 }
 
-fn filled_in(form: &[FormField]) -> String {
-    let filled = form.iter().map(|field| (field, field.display_value()));
-    let filled = filled.filter(|(_, value)| value.contains(char::is_alphanumeric) && value != "[x]");
-    filled
-        .map(|(field, value)| format!("\n\n{}: {value}", field.name))
-        .collect()
-}
-
-/// The pictures on a page that can be decoded.
-fn pictures_on(parser: &PdfParser, page: u32) -> Vec<Vec<u8>> {
+/// The pictures on a page that can be read, and whether it has no others but small ones.
+fn pictures_on(parser: &PdfParser, page: u32) -> (Vec<Vec<u8>>, bool) {
     let options = PageStreamOptions {
         parallel: false,
         extract_text: false,
@@ -143,20 +165,20 @@ fn pictures_on(parser: &PdfParser, page: u32) -> Vec<Vec<u8>> {
         pages: PageSelection::Pages(vec![page]),
         ..PageStreamOptions::default()
     };
-    let mut pictures = Vec::new();
+    let (mut pictures, mut are_decoded) = (Vec::new(), true);
     // A picture that cannot be read costs only itself.
     let _ = parser.for_each_page(options, |event| {
         if let ParseEvent::PageParsed(page) = event {
-            let images = page.images.into_iter().map(|(_, image)| image.data);
-            pictures.extend(
-                images
-                    .filter(|image| picture::is_readable(image))
-                    .take(PICTURES_MAX),
-            );
+            are_decoded &= page.unsupported_image_count == 0;
+            pictures.extend(page.images.into_iter().map(|(_, image)| image.data));
         }
         ControlFlow::Continue(())
     });
-    pictures
+    are_decoded &= pictures.iter().all(|image| picture::dimensions(image).is_some());
+    pictures.retain(|image| picture::is_readable(image));
+    let are_all = are_decoded && (1..=PICTURES_MAX).contains(&pictures.len());
+    pictures.truncate(PICTURES_MAX);
+    (pictures, are_all)
 }
 
 fn unreadable(error: &Error) -> ReadError {

@@ -1,5 +1,4 @@
-//! Corrects a PDF before it is read: fonts whose characters `unpdf` does not know, and form fields that hold codes instead of the
-//! chosen words. Pure.
+//! Corrects a PDF before it is read: fonts whose characters `unpdf` does not know. Pure.
 //!
 //! Corrected objects are appended: ISO 32000-1, 7.5.6 "Incremental updates".
 
@@ -17,20 +16,20 @@ const OBJECTS_MAX: u32 = 2_000_000;
 /// Appended streams have numbers from here, above those of any file.
 const STREAMS_FROM: u32 = 8_000_000;
 
-/// The file with its corrections; as it was, if it needs none.
-pub fn repaired(mut file: Vec<u8>) -> Vec<u8> {
+/// The file with its corrections; as it was, if it needs none. `inspect` gets its objects, if it has any: they are parsed here anyway.
+pub fn repaired(mut file: Vec<u8>, inspect: impl FnOnce(&RawDocument)) -> Vec<u8> {
     let mut begins = file.windows(MARK.len()).take(MARK_WITHIN_BYTES);
     if let Some(begin) = begins.position(|bytes| bytes == MARK) {
         file.drain(..begin);
     }
-    if let Some(update) = update_of(&file) {
-        file.extend(update);
+    if let Ok(document) = RawDocument::load(&file) {
+        inspect(&document);
+        file.extend(update_of(&file, &document).unwrap_or_default());
     }
     file
 }
 
-fn update_of(file: &[u8]) -> Option<Vec<u8>> {
-    let document = RawDocument::load(file).ok()?;
+fn update_of(file: &[u8], document: &RawDocument) -> Option<Vec<u8>> {
     // What is appended to an encrypted file would have to be encrypted, too.
     if document.is_encrypted() {
         return None;
@@ -46,14 +45,13 @@ fn update_of(file: &[u8]) -> Option<Vec<u8>> {
         let Some(PdfObject::Dict(object)) = document.get_object((number, 0)) else {
             continue;
         };
-        let font = fonts::readable(object, &document, &mut update);
-        if let Some(corrected) = font.or_else(|| with_chosen_words(object, &document)) {
+        if let Some(corrected) = fonts::readable(object, document, &mut update) {
             let mut body = Vec::new();
             write(&PdfObject::Dict(corrected), &mut body);
             update.objects.insert(number, body);
         }
     }
-    (!update.objects.is_empty()).then(|| update.written(file, &document))
+    (!update.objects.is_empty()).then(|| update.written(file, document))
 }
 
 /// What is appended to a file.
@@ -101,27 +99,6 @@ impl Update {
     }
 }
 
-/// A field of a form with the words that the form shows, if its value is a code for them.
-fn with_chosen_words(field: &PdfDict, document: &RawDocument) -> Option<PdfDict> {
-    let options = document.resolve(field.get(b"Opt".as_slice())?).as_array()?;
-    let words_for = |value: &PdfObject| {
-        let value = document.resolve(value);
-        options
-            .iter()
-            .find_map(|option| match document.resolve(option).as_array()? {
-                [code, words] if document.resolve(code) == value => Some(document.resolve(words).clone()),
-                _ => None,
-            })
-    };
-    let chosen = match document.resolve(field.get(b"V".as_slice())?) {
-        PdfObject::Array(values) => PdfObject::Array(values.iter().map(words_for).collect::<Option<_>>()?),
-        value => words_for(value)?,
-    };
-    let mut field = field.clone();
-    field.insert(b"V".to_vec(), chosen);
-    Some(field)
-}
-
 /// Writes an object as a file holds it. Streams are written by [`Update::stream`].
 fn write(object: &PdfObject, to: &mut Vec<u8>) {
     match object {
@@ -164,29 +141,14 @@ fn write_name(name: &[u8], to: &mut Vec<u8>) {
 
 #[cfg(test)]
 mod tests {
-    #![allow(clippy::unwrap_used)]
-    use super::super::tests::{parts, pdf_with};
+    use super::super::tests::pdf_with;
     use super::*;
 
     const FONT: &str = "<</Type/Font/Subtype/Type1/BaseFont/Helvetica/Encoding/WinAnsiEncoding>>";
 
     #[test]
-    fn chosen_words_are_read_instead_of_their_codes() {
-        let field = |value: &str| {
-            format!("<</FT/Ch/T(Port)/V {value}/Opt[[(DEKEL)(Kiel)][(DEHAM)(Hamburg)][(NLRTM)(Rotterdam)]]>>")
-        };
-        for (value, shown) in [
-            ("(DEHAM)", "Port: Hamburg"),
-            ("[(DEKEL)(NLRTM)]", "Port: Kiel, Rotterdam"),
-            ("(elsewhere)", "Port: elsewhere"),
-        ] {
-            let (text, _) = parts(pdf_with("", &[FONT, &field(value)]));
-            assert_eq!(text.trim(), shown);
-        }
-    }
-
-    #[test]
     fn files_that_need_nothing_stay_as_they_are() {
+        let repaired = |file| repaired(file, |_| {});
         let file = pdf_with("BT /F1 12 Tf 40 260 Td (The pier is closed.) Tj ET", &[FONT]);
         assert_eq!(repaired(file.clone()), file);
         let sent = [b"From: harbour\r\n\r\n".as_slice(), &file].concat();

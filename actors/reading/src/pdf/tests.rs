@@ -20,13 +20,19 @@ fn pdf(lines: &[&str]) -> Vec<u8> {
 }
 
 /// A page with this content. The objects have the numbers from 5; the first one is the font `F1`, the second one the picture
-/// `I1`.
+/// `I1`. Those that begin with their `Subtype` are annotations.
 pub(super) fn pdf_with(content: &str, objects: &[&str]) -> Vec<u8> {
+    let annotations = (5..)
+        .zip(objects)
+        .filter(|(_, object)| object.starts_with("<</Subtype"));
+    let annotations: String = annotations.map(|(number, _)| format!("{number} 0 R ")).collect();
     let page = [
         "<</Type/Catalog/Pages 2 0 R/AcroForm<</Fields[6 0 R]>>>>",
         "<</Type/Pages/Kids[3 0 R]/Count 1>>",
-        "<</Type/Page/Parent 2 0 R/MediaBox[0 0 400 300]/Contents 4 0 R/Resources<</Font<</F1 5 0 R>>\
-             /XObject<</I1 6 0 R>>>>>>",
+        &format!(
+            "<</Type/Page/Parent 2 0 R/MediaBox[0 0 400 300]/Contents 4 0 R/Resources<</Font<</F1 5 0 R>>\
+             /XObject<</I1 6 0 R>>>>/Annots[{annotations}]>>"
+        ),
         &format!("<</Length {}>>stream\n{content}\nendstream", content.len()),
     ];
     let (mut file, mut places) = ("%PDF-1.4\n".to_owned(), String::new());
@@ -68,18 +74,22 @@ fn a_stamp_hides_no_scan_and_divided_words_are_whole() {
     assert_eq!(pictures, 0, "a picture within a text is none of a page");
 }
 
-const HELVETICA: &str = "<</Type/Font/Subtype/Type1/BaseFont/Helvetica/Encoding/WinAnsiEncoding>>";
+pub(super) const HELVETICA: &str = "<</Type/Font/Subtype/Type1/BaseFont/Helvetica/Encoding/WinAnsiEncoding>>";
 
 /// Draws texts of 10 points in this order.
-fn drawn(texts: &[(u32, u32, &str)]) -> String {
+pub(super) fn drawn(texts: &[(u32, u32, &str)]) -> String {
     let draw = |(x, y, text): &(u32, u32, &str)| format!("BT /F1 10 Tf {x} {y} Td ({text}) Tj ET\n");
     texts.iter().map(draw).collect()
 }
 
 /// The lines of a page that have text, and what was not read.
 fn lines_of(content: &str) -> Vec<String> {
+    lines_in(pdf_with(content, &[HELVETICA]))
+}
+
+pub(super) fn lines_in(file: Vec<u8>) -> Vec<String> {
     let mut lines = Vec::new();
-    read(pdf_with(content, &[HELVETICA]), &mut |part| {
+    read(file, &mut |part| {
         match part {
             Part::Text(text) => lines.extend(text.lines().filter(|line| !line.is_empty()).map(str::to_owned)),
             Part::Unread(what) => lines.push(format!("[{what}]")),
@@ -89,6 +99,45 @@ fn lines_of(content: &str) -> Vec<String> {
     })
     .unwrap();
     lines
+}
+
+#[test]
+fn pictures_that_are_not_read_are_named() {
+    let has_note = |file| lines_in(file).contains(&"[images]".to_owned());
+    let text = ["The fee is 12.50 euros a day for all ships."; 10];
+    assert!(has_note(pdf(&text)) && !has_note(pdf(&[])));
+    let jpx = "<</Type/XObject/Subtype/Image/Width 400/Height 100/Filter/JPXDecode/Length 4>>stream\njP  \nendstream";
+    let text = drawn(&[(20, 260, &text.concat())]).replace("10 Tf", "1 Tf");
+    for (content, is_named) in [
+        ("400 0 0 300 0 0 cm /I1 Do".to_owned(), true),
+        (format!("{text} 40 0 0 30 0 0 cm /I1 Do"), false),
+        (format!("3 Tr {text} 400 0 0 300 0 0 cm /I1 Do"), false),
+    ] {
+        assert_eq!(
+            has_note(pdf_with(&content, &[HELVETICA, jpx])),
+            is_named,
+            "{content}"
+        );
+    }
+}
+
+#[test]
+fn unknown_words_and_digits_are_named_and_bullets_are_not() {
+    let font = "<</Type/Font/Subtype/Type0/BaseFont/A/Encoding/Identity-H/ToUnicode 6 0 R/DescendantFonts[<</Type/Font\
+                /Subtype/CIDFontType2/BaseFont/A/DW 500>>]>>";
+    let table = "begincodespacerange <0000> <FFFF> endcodespacerange 1 beginbfchar <0001> <0031> endbfchar";
+    let table = format!("<</Length {}>>stream\n{table}\nendstream", table.len());
+    for (codes, is_named) in [
+        ("0083", false),
+        ("00830003", false),
+        ("000000000000", false),
+        ("005000510052", true),
+        ("000100500001", true),
+    ] {
+        let content = format!("BT /F1 10 Tf 40 260 Td <{codes}> Tj ET");
+        let lines = lines_in(pdf_with(&content, &[font, &table]));
+        assert_eq!(lines.contains(&format!("[{UNDECODED}]")), is_named, "{codes}");
+    }
 }
 
 #[test]
