@@ -3,11 +3,14 @@
 //! Places alone do not tell columns of text from columns of a table. The order of drawing does: programs finish a column of text before
 //! they begin the next one, and draw tables row by row. So a column may end wherever drawing goes on further up and to the right.
 
-use super::geometry::Area;
+use super::frames::Strokes;
+use super::geometry::{Area, Rule};
 use super::phrases::Phrase;
 
 /// A part of so many lines is no cell.
 const TALL_LINES_MIN: usize = 8;
+/// The lines of the names above figures.
+const NAME_LINES_MAX: usize = 4;
 /// The space between columns, in type sizes.
 const GUTTER_MIN: f32 = 0.5;
 /// Splits of one page, and the phrases that are looked at to find one.
@@ -15,11 +18,11 @@ const SPLITS_MAX: usize = 64;
 const LOOKED_AT_MAX: usize = 200_000;
 
 /// `phrases` and each part are in the order of drawing.
-pub fn parts(phrases: &[Phrase]) -> Vec<Vec<&Phrase>> {
+pub fn parts<'a>(phrases: &'a [Phrase], strokes: &Strokes) -> Vec<Vec<&'a Phrase>> {
     let (mut parts, mut open, mut splits) = (Vec::new(), vec![phrases.iter().collect::<Vec<_>>()], 0);
     while let Some(part) = open.pop() {
         match (splits < SPLITS_MAX)
-            .then(|| split(&part).or_else(|| split_off_box(&part)))
+            .then(|| split(&part, strokes).or_else(|| split_off_box(&part, strokes)))
             .flatten()
         {
             Some(four) => {
@@ -33,7 +36,7 @@ pub fn parts(phrases: &[Phrase]) -> Vec<Vec<&Phrase>> {
 }
 
 /// What stands above, left, right and below.
-fn split<'a>(phrases: &[&'a Phrase]) -> Option<[Vec<&'a Phrase>; 4]> {
+fn split<'a>(phrases: &[&'a Phrase], strokes: &Strokes) -> Option<[Vec<&'a Phrase>; 4]> {
     let mut looked_at = 0;
     for at in 1..phrases.len() {
         let (before, after) = phrases.split_at(at);
@@ -62,7 +65,10 @@ fn split<'a>(phrases: &[&'a Phrase]) -> Option<[Vec<&'a Phrase>; 4]> {
                 .take(TALL_LINES_MIN)
                 .find(|below| below.right > gutter)
                 .is_some_and(|below| below.left > edge);
-        if right.is_empty() || !are_columns(left, right, is_after_row || is_before_row) {
+        if right.is_empty()
+            || !are_columns(left, right, is_after_row || is_before_row)
+            || are_cells(left, right, (edge, gutter), strokes)
+        {
             continue;
         }
         // The left column may begin further up.
@@ -91,13 +97,16 @@ fn split<'a>(phrases: &[&'a Phrase]) -> Option<[Vec<&'a Phrase>; 4]> {
             };
             four[part].push(phrase);
         }
-        return Some(four);
+        if !share_rules(&four[1], &four[2], strokes) {
+            return Some(four);
+        }
+        looked_at += phrases.len();
     }
     None
 }
 
 /// What stands above a box that text flows around, the box, and the rest. A box is drawn before or after all that text.
-fn split_off_box<'a>(phrases: &[&'a Phrase]) -> Option<[Vec<&'a Phrase>; 4]> {
+fn split_off_box<'a>(phrases: &[&'a Phrase], strokes: &Strokes) -> Option<[Vec<&'a Phrase>; 4]> {
     let passes = phrases.chunk_by(|one, next| next.y > one.y - TALL_LINES_MIN as f32 * one.size);
     passes.take(SPLITS_MAX).find_map(|pass| {
         let orders = pass.first()?.order..=pass.last()?.order;
@@ -119,11 +128,50 @@ fn split_off_box<'a>(phrases: &[&'a Phrase]) -> Option<[Vec<&'a Phrase>; 4]> {
                 .all(|phrase| phrase.right < area.low.0 || phrase.left > area.high.0)
             && 2 * beside.iter().filter(|phrase| phrase.is_prose()).count() > beside.len()
             && (!are_level(&baselines(&beside), &baselines(pass))
-                || 2 * pass.iter().filter(|phrase| phrase.is_prose()).count() > pass.len());
+                || 2 * pass.iter().filter(|phrase| phrase.is_prose()).count() > pass.len())
+            && !share_rules(&beside, pass, strokes);
         is_box.then(|| {
             let (above, rest) = others.partition(|phrase| phrase.y < area.low.1 - phrase.size);
             [above, pass.to_vec(), rest, Vec::new()]
         })
+    })
+}
+
+/// Whether two sides are parts of the same rows: between their lines, rules run from the middle of one to that of the other.
+fn share_rules(one: &[&Phrase], other: &[&Phrase], strokes: &Strokes) -> bool {
+    let [one, other] = [one, other].map(|side| {
+        Area::around(
+            side.iter()
+                .map(|phrase| (phrase.left.midpoint(phrase.right), phrase.y)),
+        )
+    });
+    let shared = one.within(other);
+    let is_shared = |rule: &&Rule| {
+        [one, other]
+            .iter()
+            .all(|side| rule.covers(side.low.0.midpoint(side.high.0)))
+    };
+    strokes
+        .rules
+        .between(shared.low.1, shared.high.1)
+        .filter(is_shared)
+        .nth(1)
+        .is_some()
+}
+
+/// Whether two sides are cells of a drawn table: a border in the gap between them meets three rules that cross the gap.
+fn are_cells(left: &[&Phrase], right: &[&Phrase], (edge, gutter): (f32, f32), strokes: &Strokes) -> bool {
+    let y = right[0].y;
+    let start = left.iter().map(|phrase| phrase.left).fold(edge, f32::min);
+    let mut borders = strokes
+        .borders
+        .between(edge, gutter)
+        .filter(|border| border.covers(y));
+    // Two tables side by side have a border each.
+    borders.next().is_some_and(|border| {
+        let rules = strokes.rules.between(border.from - 1.0, border.to + 1.0);
+        let mut crossing = rules.filter(|rule| rule.covers(start.midpoint(edge)) && rule.covers(gutter));
+        crossing.nth(2).is_some() && borders.all(|other| other.at - border.at < GUTTER_MIN * right[0].size)
     })
 }
 
@@ -134,6 +182,16 @@ fn are_columns(left: &[&Phrase], right: &[&Phrase], has_rows_around: bool) -> bo
     let prose = |side: &[&Phrase]| side.iter().filter(|phrase| phrase.is_prose()).count();
     let values = right.iter().filter(|phrase| phrase.is_value()).count();
     if left_lines.len() < 2 {
+        return false;
+    }
+    // Rows of figures without labels are the other half of the rows at their left. Their names may have more lines.
+    let rows = right.chunk_by(|one, next| one.is_level_with(next));
+    let unlabelled = rows.filter(|row| row.len() > 1 && row[0].is_value()).count();
+    if 2 * unlabelled > left_lines.len()
+        && (left_lines.len()..=left_lines.len() + NAME_LINES_MAX).contains(&right_lines.len())
+        && are_level(&right_lines, &left_lines)
+        && left[0].text != right[0].text
+    {
         return false;
     }
     if has_rows(left) && has_rows(right) {

@@ -1,5 +1,7 @@
 //! Points, areas and transformations on a page. Pure.
 
+use std::ops::Range;
+
 /// Text that is askew by fewer degrees is straight, as in the text layer of a scan.
 const ASKEW_DEGREES_MAX: f32 = 10.0;
 
@@ -107,12 +109,74 @@ impl Area {
     }
 }
 
+/// The left and the right end of a text or a column.
+#[derive(Clone, Copy)]
+pub struct Span {
+    pub left: f32,
+    pub right: f32,
+}
+
+impl Span {
+    pub fn middle(self) -> f32 {
+        self.left.midpoint(self.right)
+    }
+
+    /// Negative if they are apart.
+    pub fn overlap(self, other: Self) -> f32 {
+        self.right.min(other.right) - self.left.max(other.left)
+    }
+
+    pub fn with(self, other: Self) -> Self {
+        Self {
+            left: self.left.min(other.left),
+            right: self.right.max(other.right),
+        }
+    }
+
+    /// Whether they begin, end or are centred alike.
+    pub fn is_aligned(self, other: Self, slack: f32) -> bool {
+        let (left, right) = (self.left - other.left, self.right - other.right);
+        [left, right, left.midpoint(right)]
+            .iter()
+            .any(|shift| shift.abs() < slack)
+    }
+
+    /// The columns that it overlaps; an empty range if it stands between two.
+    pub fn among(self, columns: &[Self]) -> Range<usize> {
+        let first = columns.partition_point(|column| column.right <= self.left);
+        first..first + columns[first..].partition_point(|column| column.left < self.right)
+    }
+
+    /// The columns whose middles it covers.
+    pub fn covered(self, columns: &[Self]) -> Range<usize> {
+        let before = |x: f32| columns.partition_point(|column| column.middle() < x);
+        before(self.left)..before(self.right)
+    }
+
+    /// The column that it overlaps most, or the nearest one.
+    pub fn nearest(self, columns: &[Self]) -> usize {
+        let among = self.among(columns);
+        let near = among.start.saturating_sub(1)..columns.len().min(among.end + 1);
+        near.max_by(|&one, &other| {
+            self.overlap(columns[one])
+                .total_cmp(&self.overlap(columns[other]))
+        })
+        .unwrap_or_default()
+    }
+}
+
 /// A straight line along one axis: where it is on the other axis, and its ends.
 #[derive(Clone, Copy)]
 pub struct Rule {
     pub at: f32,
     pub from: f32,
     pub to: f32,
+}
+
+impl Rule {
+    pub fn covers(&self, place: f32) -> bool {
+        (self.from..=self.to).contains(&place)
+    }
 }
 
 /// Parallel lines, ordered by their places.
@@ -123,6 +187,8 @@ impl Rules {
     const LOOKED_AT_MAX: usize = 512;
     /// How far the ends of a straight line may differ, and how long it is at least, in points.
     const SLACK_POINTS: f32 = 1.0;
+    /// A line goes on behind a smaller gap, such as that of a crossing.
+    const GAP_POINTS_MAX: f32 = 2.5;
 
     /// The lines that run along the first axis.
     pub fn among(lines: impl Iterator<Item = [Point; 2]>) -> Self {
@@ -137,6 +203,30 @@ impl Rules {
         let mut rules: Vec<Rule> = rules.collect();
         rules.sort_by(|one, other| one.at.total_cmp(&other.at));
         Self(rules)
+    }
+
+    /// Makes one line of those that continue each other, as the borders of cells do.
+    pub fn joined(mut self) -> Self {
+        let mut joined: Vec<Rule> = Vec::new();
+        let mut rest = self.0.as_mut_slice();
+        while let Some(at) = rest.first().map(|first| first.at) {
+            let level;
+            (level, rest) = rest.split_at_mut(
+                rest.partition_point(|rule| rule.at <= at + Self::SLACK_POINTS)
+                    .max(1),
+            );
+            level.sort_by(|one, other| one.from.total_cmp(&other.from));
+            for (number, rule) in level.iter().enumerate() {
+                match joined
+                    .last_mut()
+                    .filter(|last| number > 0 && rule.from < last.to + Self::GAP_POINTS_MAX)
+                {
+                    Some(last) => last.to = last.to.max(rule.to),
+                    None => joined.push(Rule { at, ..*rule }),
+                }
+            }
+        }
+        Self(joined)
     }
 
     pub fn all(&self) -> &[Rule] {

@@ -3,8 +3,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::drawing::Drawing;
+use super::frames::Strokes;
 use super::geometry::{Matrix, Point, Rules, median};
 use super::glyphs::Glyph;
+use super::grid::Grid;
 use super::lines::{Line, begins_item, behind_bullet};
 use super::phrases::Phrase;
 use super::wrapping::{closed_up, is_wide, push_line};
@@ -18,8 +20,8 @@ const HEADING_SIZE_MIN: f32 = 1.12;
 const HEADING_CHARS_MAX: usize = 160;
 const BOLD_HEADING_CHARS_MAX: usize = 80;
 const LEVEL_MAX: usize = 6;
-/// The lines of the header or footer of a page.
-const MARGIN_LINES_MAX: usize = 2;
+/// The paragraphs of the header or footer of a page.
+const MARGIN_PARAGRAPHS_MAX: usize = 4;
 const SENTENCE_ENDS: [char; 7] = ['.', '!', '?', ':', '。', '！', '？'];
 
 /// The size of a type in half points, and whether it is bold.
@@ -27,7 +29,7 @@ type Type = (u32, bool);
 
 enum Block {
     Paragraph(String, Type),
-    Table(Vec<Vec<String>>),
+    Table(Grid),
 }
 
 /// The types of the pages so far, by which headings are known.
@@ -38,7 +40,10 @@ pub struct Layout {
     running: BTreeMap<Type, usize>,
     headings: BTreeSet<Type>,
     /// The table that ended the last page.
-    open_table: Vec<Vec<String>>,
+    open_table: Option<Grid>,
+    /// The paragraphs above the first table of the last page, and whether any stood below its last one.
+    header: Vec<String>,
+    has_footer: bool,
     /// Whether text was left out that the pages do not show.
     pub has_hidden_text: bool,
 }
@@ -72,7 +77,8 @@ impl Layout {
             };
             blocks.extend(self.blocks(Matrix::upright(direction), turned, &glyphs.text, lines));
             if number == 0 {
-                self.carry_names(&mut blocks);
+                mark_parts(&mut blocks);
+                self.continue_table(&mut blocks);
             }
         }
 
@@ -80,29 +86,39 @@ impl Layout {
     }
 
     /// Repeats the names of the columns above a table that goes on from the last page: without them, sums would miss its rows.
-    fn carry_names(&mut self, blocks: &mut [Block]) {
-        let before = std::mem::take(&mut self.open_table);
-        let body_size = self
-            .all
+    fn continue_table(&mut self, blocks: &mut [Block]) {
+        let is_table = |block: &Block| matches!(block, Block::Table(grid) if grid.rows.len() + grid.names.len() > 1 || grid.has_amounts());
+        let (above, rest) = blocks.split_at_mut(blocks.iter().position(is_table).unwrap_or_default());
+        let header: Vec<String> = above.iter().map(without_page_number).collect();
+        let is_repeated = header
             .iter()
-            .max_by_key(|(_, bytes)| **bytes)
-            .map_or(0, |(set_in, _)| set_in.0);
-        let is_margin = |block: &Block| matches!(block, Block::Paragraph(text, (size, is_bold)) if text.len() < HEADING_CHARS_MAX && *size <= body_size && !is_bold && !text.ends_with(SENTENCE_ENDS));
-        if let Some(Block::Table(table)) = blocks
-            .iter_mut()
-            .take(MARGIN_LINES_MAX + 1)
-            .find(|block| !is_margin(block))
-            && rows::continues(table, &before)
+            .all(|text| text.is_empty() || self.header.contains(text));
+        if let (Some(before), Some(Block::Table(grid))) = (self.open_table.take(), rest.first_mut())
+            && (is_repeated || is_margin(above))
         {
-            table.insert(0, before[0].clone());
+            if grid.continue_from(&before)
+                || (is_repeated && !grid.names.is_empty() && grid.names == before.names)
+            {
+                // New bold text above it may be the title of another table.
+                grid.has_unsure_extent |=
+                    !is_repeated && matches!(above.last(), Some(Block::Paragraph(_, (_, true))));
+                grid.is_behind_margin = self.has_footer || !above.is_empty();
+                for block in above {
+                    // A heading would end the table.
+                    if let Block::Paragraph(_, set_in) = block {
+                        *set_in = Type::default();
+                    }
+                }
+            } else {
+                grid.has_unsure_extent |= grid.names.is_empty() && grid.has_amounts();
+            }
         }
-        if let Some(Block::Table(table)) = blocks
-            .iter()
-            .rev()
-            .take(MARGIN_LINES_MAX + 1)
-            .find(|block| !is_margin(block))
+        self.header = header;
+        if let Some(last) = blocks.iter().rposition(is_table)
+            && let Block::Table(grid) = &blocks[last]
+            && blocks.len() - last <= 1 + MARGIN_PARAGRAPHS_MAX
         {
-            self.open_table.clone_from(table);
+            (self.open_table, self.has_footer) = (Some(grid.clone()), last + 1 < blocks.len());
         }
     }
 
@@ -118,30 +134,30 @@ impl Layout {
             (glyph.start, glyph.end) = (upright.apply(glyph.start), upright.apply(glyph.end));
         }
         let drawn = drawn.iter().map(|line| line.map(|end| upright.apply(end)));
-        let mut rules = Rules::among(drawn.clone());
-        words::strike(&mut glyphs, &rules);
+        words::strike(&mut glyphs, &Rules::among(drawn.clone()));
         let mut words = words::of(&glyphs, text);
         self.has_hidden_text |= words.iter().any(|word| word.is_clipped);
         words.retain(|word| !word.is_clipped);
-        let borders = Rules::among(drawn.clone().map(|line| line.map(|(x, y)| (y, x))));
-        let mut phrases = phrases::of(&words, &borders);
+        let mut strokes = Strokes::among(drawn.clone());
+        let mut phrases = phrases::of(&words, &strokes.borders);
         if phrases::is_from_right(text) {
             for phrase in &mut phrases {
                 (phrase.left, phrase.right) = (-phrase.right, -phrase.left);
+                phrase.seams.clear();
             }
-            rules = Rules::among(drawn.map(|line| line.map(|(x, y)| (-x, y))));
+            strokes = Strokes::among(drawn.map(|line| line.map(|(x, y)| (-x, y))));
         }
         for phrase in &phrases {
             *self.all.entry(type_of(phrase)).or_default() += phrase.text.len();
         }
         let mut blocks = Vec::new();
-        for part in columns::parts(&phrases) {
+        for part in columns::parts(&phrases, &strokes) {
             let lines = lines::of(part);
             let edge = lines.iter().map(Line::right).fold(f32::MIN, f32::max);
             let mut done = 0;
-            for table in table::find(&lines, &rules) {
+            for table in table::find(&lines, &strokes, self.open_table.as_ref()) {
                 push_paragraphs(&lines[done..table.lines.start], edge, &mut blocks);
-                blocks.push(Block::Table(table.rows));
+                blocks.push(Block::Table(table.grid));
                 done = table.lines.end;
             }
             push_paragraphs(&lines[done..], edge, &mut blocks);
@@ -194,12 +210,53 @@ impl Layout {
                     Some(item) => page.extend(["- ", item]),
                     None => page.push_str(&text),
                 },
-                Block::Table(rows) => page.push_str(rows::text(rows).trim()),
+                Block::Table(grid) => page.push_str(&rows::text(grid)),
             }
             page.push_str("\n\n");
         }
         page.truncate(page.trim_end().len());
         page
+    }
+}
+
+/// Whether these blocks are few and short enough for the header of a page, or for a heading within a table.
+fn is_margin(blocks: &[Block]) -> bool {
+    let is_short = |block: &Block| match block {
+        Block::Paragraph(text, _) => text.len() < HEADING_CHARS_MAX && !text.ends_with(SENTENCE_ENDS),
+        Block::Table(_) => false,
+    };
+    blocks.len() <= MARGIN_PARAGRAPHS_MAX && blocks.iter().all(is_short)
+}
+
+/// The text of a paragraph as it is on each page.
+fn without_page_number(block: &Block) -> String {
+    match block {
+        Block::Paragraph(text, _) if !text.contains(char::is_alphabetic) => String::new(),
+        Block::Paragraph(text, _) if text.to_lowercase().contains("page") => {
+            text.replace(char::is_numeric, "")
+        }
+        Block::Paragraph(text, _) => text.clone(),
+        Block::Table(_) => String::new(),
+    }
+}
+
+/// Marks a table and the rows without names that follow it in the same columns: they may be one table.
+fn mark_parts(blocks: &mut [Block]) {
+    for at in 1..blocks.len() {
+        let (above, rest) = blocks.split_at_mut(at);
+        let near = above.iter().rev().take(MARGIN_PARAGRAPHS_MAX + 1);
+        let between = near
+            .take_while(|block| matches!(block, Block::Paragraph(..)))
+            .count();
+        let (above, between) = above.split_at_mut(at - between);
+        if let (Some(Block::Table(before)), Some(Block::Table(grid))) = (above.last_mut(), rest.first_mut())
+            && is_margin(between)
+            && grid.has_amounts()
+            && grid.columns.len() > 2
+            && grid.continue_from(before)
+        {
+            (before.has_unsure_extent, grid.has_unsure_extent) = (true, true);
+        }
     }
 }
 

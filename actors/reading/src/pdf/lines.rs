@@ -4,8 +4,10 @@ use std::sync::LazyLock;
 
 use regex::Regex;
 
-use super::phrases::Phrase;
+use super::geometry::Span;
+use super::phrases::{Phrase, names_period};
 use super::wrapping::push_line;
+use crate::tables::values::is_value;
 
 /// Phrases whose baselines are closer overlap in height, as a cell does with the two lines of its neighbour.
 const OVERLAP_MAX: f32 = 0.8;
@@ -39,6 +41,13 @@ impl Cell<'_> {
 
     pub fn is_value(&self) -> bool {
         self.phrases.iter().all(|phrase| phrase.is_value())
+    }
+
+    pub fn span(&self) -> Span {
+        Span {
+            left: self.left,
+            right: self.right,
+        }
     }
 
     pub fn overlaps(&self, other: &Self) -> bool {
@@ -108,6 +117,14 @@ impl<'a> Line<'a> {
 
     pub fn phrases(&self) -> impl Iterator<Item = &'a Phrase> {
         self.cells.iter().flat_map(|cell| cell.phrases.iter().copied())
+    }
+
+    /// Whether it has a figure behind its first cell that names no column.
+    pub fn has_amounts(&self) -> bool {
+        let mut cells = self.cells.iter().skip(1);
+        cells.any(|cell| {
+            cell.is_value() && is_value(&cell.phrases[0].text) && !names_period(&cell.phrases[0].text)
+        })
     }
 
     pub fn left(&self) -> f32 {

@@ -4,7 +4,8 @@
 //! - `repair`, `fonts`: characters that `unpdf` does not know
 //! - `drawing`, `glyphs`, `paths`, `geometry`: what a page draws, and where
 //! - `annotations`: values of forms, comments and attached files; `typed`: their place among the glyphs
-//! - `words`, `phrases`, `columns`, `lines`, `table`, `rows`: the steps from glyphs to tables, in this order
+//! - `words`, `phrases`, `columns`, `lines`, `frames`, `table`: the steps from glyphs to the lines of a table, in this order
+//! - `cells`, `header`, `grid`, `rows`: from these lines to columns, names, cells and Markdown
 //! - `layout`: these steps together, paragraphs and headings; `wrapping`: words that lines divide
 //!
 //! # Why the layout is ours
@@ -30,15 +31,19 @@
 //! - Only the pictures of scans are read. Other pictures, JPEG 2000, stamps, handwriting and attached files are named as not read.
 //! - Logos, lone symbols that their font does not name, and letters that are drawn as shapes are left out without a note.
 //! - Two short blocks side by side with the same line spacing may become a table. Dense forms do not always keep their columns.
-//! - A cell that spans several columns or rows stands in one of them. Formulas of several lines are read line by line.
+//! - Below the names, a cell that spans several columns stands in one of them. Formulas of several lines are read line by line.
 //! - A hyphen at the end of a line between two small letters is removed, also that of "well-known".
 
 mod annotations;
+mod cells;
 mod columns;
 mod drawing;
 mod fonts;
+mod frames;
 mod geometry;
 mod glyphs;
+mod grid;
+mod header;
 mod layout;
 mod lines;
 mod paths;

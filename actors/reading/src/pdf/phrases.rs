@@ -6,16 +6,21 @@ use unicode_normalization::UnicodeNormalization;
 use unpdf::parser::bidi::{contains_rtl, reorder_bidi};
 
 use super::geometry::Rules;
-use super::words::{OVERLAP_MAX, SHIFT_MAX, SPACE_MIN, Word};
+use super::words::{OVERLAP_MAX, SHIFT_MAX, SPACE_MIN, Word, are_two_names};
 use super::wrapping::is_wide;
 use crate::seen::{Look, push_run};
+use crate::tables::values::{is_period, year_of};
 
 /// A wider gap ends a phrase, …
 const SPACE_MAX: f32 = 0.9;
 /// … or this one in justified text.
 const EVEN_SPACE_MAX: f32 = 12.0;
+/// The space between two words of a cell is no wider, unless it is drawn.
+const PLAIN_SPACE_MAX: f32 = 0.42;
 /// A gap between two text objects that has no space ends a phrase from this width: cells may stand as close as words.
 const CELL_GAP_MIN: f32 = 0.2;
+/// A page draws its spaces if one of so many words has one.
+const SPACED_WORDS_RATIO: usize = 20;
 /// How far a superscript stands above the baseline of its text.
 const RAISED: (f32, f32) = (0.18, 0.65);
 /// The mark of a footnote has no more letters and digits.
@@ -24,6 +29,8 @@ const MARK_CHARS_MAX: usize = 2;
 pub const BASELINE_SLACK: f32 = 0.35;
 /// Phrases that a word is compared with.
 const CANDIDATES_MAX: usize = 64;
+/// The places at which a table may divide one phrase.
+const SEAMS_MAX: usize = 256;
 /// A line of running text is at least so wide.
 const PROSE_WIDTH_MIN: f32 = 9.0;
 
@@ -36,6 +43,31 @@ pub struct Phrase {
     /// Its place in the order of drawing.
     pub order: usize,
     pub is_bold: bool,
+    pub seams: Vec<Seam>,
+}
+
+/// The gap between two words of a phrase, which may turn out to lie between two columns.
+pub struct Seam {
+    /// The byte at which the second word begins.
+    pub at: usize,
+    pub left: f32,
+    pub right: f32,
+    /// Whether it is no ordinary space.
+    pub is_loose: bool,
+}
+
+impl Seam {
+    fn between(last: &Word, word: &Word, at: usize) -> Self {
+        let gap = (word.left - last.right) / word.size;
+        let is_one_space = word.spaces_before == 1 && word.object == last.object && gap < SPACE_MAX;
+        Self {
+            at,
+            left: last.right.min(word.left),
+            right: word.left,
+            is_loose: (gap > PLAIN_SPACE_MAX && !is_one_space)
+                || (gap < SPACE_MIN && are_two_names(&last.text, &word.text)),
+        }
+    }
 }
 
 impl Phrase {
@@ -61,6 +93,14 @@ pub fn is_figure(text: &str) -> bool {
     digits > 0 && count(char::is_alphabetic) <= digits.max(3)
 }
 
+/// Whether a text is a year, a range or the like, also with the mark of a footnote.
+pub fn names_period(text: &str) -> bool {
+    let digits = text
+        .split(|sign: char| !sign.is_ascii_digit() && !matches!(sign, '.' | ','))
+        .next();
+    is_period(text.trim_start_matches(['$', '€', '£'])) || digits.and_then(year_of).is_some()
+}
+
 /// Words from left to right, and the last of them that is no superscript or subscript.
 struct Chain<'a> {
     words: Vec<&'a Word>,
@@ -69,7 +109,9 @@ struct Chain<'a> {
 
 /// The phrases in the order of drawing. `borders` are the vertical lines.
 pub fn of(words: &[Word], borders: &Rules) -> Vec<Phrase> {
-    let draws_spaces = words.iter().any(|word| word.spaces_before > 0);
+    // A stamp or a footer from another program says nothing about the page.
+    let draws_spaces =
+        SPACED_WORDS_RATIO * words.iter().filter(|word| word.spaces_before > 0).count() > words.len();
     let mut from_left: Vec<&Word> = words.iter().collect();
     from_left.sort_by(|one, other| one.left.total_cmp(&other.left));
     let mut chains: Vec<Chain<'_>> = Vec::new();
@@ -107,6 +149,9 @@ pub fn of(words: &[Word], borders: &Rules) -> Vec<Phrase> {
     }
     let mut phrases: Vec<Phrase> = chains.iter().filter_map(|chain| phrase(&chain.words)).collect();
     phrases.sort_by_key(|phrase| phrase.order);
+    for (order, phrase) in phrases.iter_mut().enumerate() {
+        phrase.order = order;
+    }
     phrases
 }
 
@@ -178,6 +223,7 @@ fn phrase(words: &[&Word]) -> Option<Phrase> {
     };
     let begins_with_mark = is_mark(first, main);
     let (mut text, mut before, mut is_raised) = (String::new(), None::<&Word>, false);
+    let mut seams = Vec::with_capacity(words.len() - 1);
     let mut base = if begins_with_mark { main } else { first };
     for (at, &word) in words.iter().enumerate() {
         let rise = (base.y - word.y) / base.size;
@@ -210,6 +256,9 @@ fn phrase(words: &[&Word]) -> Option<Phrase> {
             if ((gap > SPACE_MIN || has_space) && !is_spaced_out) || are_two_numbers || is_behind_mark {
                 text.push(' ');
             }
+            if !is_raised && !is_subscript && !word.is_struck && seams.len() < SEAMS_MAX {
+                seams.push(Seam::between(last, word, text.len()));
+            }
         }
         let look = Look {
             is_raised,
@@ -222,7 +271,10 @@ fn phrase(words: &[&Word]) -> Option<Phrase> {
         }
     }
     if !text.is_ascii() {
-        text = in_reading_order(&text).nfc().collect();
+        let read: String = in_reading_order(&text).nfc().collect();
+        if read != text {
+            (text, seams) = (read, Vec::new());
+        }
     }
     Some(Phrase {
         text,
@@ -232,6 +284,7 @@ fn phrase(words: &[&Word]) -> Option<Phrase> {
         size: main.size,
         order: words.iter().map(|word| word.order).min()?,
         is_bold: words.iter().all(|word| word.is_bold),
+        seams,
     })
 }
 

@@ -2,30 +2,50 @@
 
 use std::collections::BTreeSet;
 
+use super::grid::Grid;
 use super::phrases::is_figure;
+use crate::tables::markdown::{push_row, push_rule};
+use crate::tables::remarks::disarm;
 use crate::tables::sheet::RowWriter;
+use crate::tables::unsure::Unsure;
 use crate::tables::values::{is_period, is_value, year_of};
 
-/// Whether a table that begins a page goes on with rows like the last one of another, without repeating the names of the columns.
-pub fn continues(table: &[Vec<String>], before: &[Vec<String>]) -> bool {
-    let ([names, earlier @ ..], Some(first)) = (before, table.first()) else {
-        return false;
+/// Stands before the rest of a table, so that the header or the footer of a page is not taken for the title of a new one.
+const CONTINUED: &str = "*Continued:*\n\n";
+
+/// The Markdown of a table, behind its doubts.
+pub fn text(grid: Grid) -> String {
+    let mut before = String::from(if grid.is_behind_margin { CONTINUED } else { "" });
+    for (is_unsure, doubt) in [
+        (grid.has_unsure_names, Unsure::Names),
+        (grid.has_unsure_extent, Unsure::Extent),
+    ] {
+        if is_unsure {
+            before.extend([doubt.sentence(), "\n\n"]);
+        }
+    }
+    let mut text = markdown(grid).trim().to_owned();
+    let table = if text.starts_with('|') {
+        Some(0)
+    } else {
+        text.find("\n|").map(|end| end + 1)
     };
-    let fits = |(column, cell): (usize, &String)| {
-        let mut above = earlier
-            .iter()
-            .map(|row| &row[column])
-            .filter(|above| !above.is_empty());
-        cell.is_empty() || above.any(|above| is_figure(above) == is_figure(cell))
-    };
-    first.len() == names.len()
-        && !names.iter().any(|name| is_figure(name))
-        && first.iter().any(|cell| is_figure(cell))
-        && first.iter().enumerate().all(fits)
+    if let Some(table) = table {
+        text.insert_str(table, &before);
+    }
+    text
 }
 
-/// All rows have the same length, and there is at least one.
-pub fn text(mut rows: Vec<Vec<String>>) -> String {
+fn markdown(grid: Grid) -> String {
+    // Without amounts below them, the first texts may as well be those of a form.
+    let has_names = !grid.names.is_empty() && (grid.has_amounts() || grid.is_continued);
+    let mut rows = grid.rows;
+    if !grid.names.is_empty() {
+        rows.insert(0, grid.names);
+    }
+    if rows.is_empty() {
+        return String::new();
+    }
     // Texts side by side, such as an address and the dates of a letter, which have labels of their own.
     let is_labelled = |row: &&Vec<String>| matches!(row.as_slice(), [_, right] if right.contains(": "));
     if rows.len() == 1 || 2 * rows.iter().filter(is_labelled).count() > rows.len() {
@@ -57,14 +77,26 @@ pub fn text(mut rows: Vec<Vec<String>>) -> String {
     });
     let used: BTreeSet<usize> = rows.iter().flat_map(|row| filled(row)).collect();
     let mut writer = RowWriter::default();
-    for mut row in rows {
-        writer.row(
-            used.iter()
-                .map(|&column| std::mem::take(&mut row[column]))
-                .collect(),
-        );
+    let mut text = String::new();
+    for (at, mut row) in rows.into_iter().enumerate() {
+        let cells = used.iter().map(|&column| std::mem::take(&mut row[column]));
+        if !has_names {
+            writer.row(cells.collect());
+            continue;
+        }
+        let mut cells: Vec<String> = cells.collect();
+        cells.iter_mut().for_each(disarm);
+        let end = cells
+            .iter()
+            .rposition(|cell| at == 0 || !cell.is_empty())
+            .map_or(0, |last| last + 1);
+        push_row(&mut text, cells[..end].iter().map(String::as_str));
+        if at == 0 {
+            push_rule(&mut text, end);
+        }
     }
-    let mut text = writer.finish().trim_end().to_owned();
+    text.push_str(&writer.finish());
+    text.truncate(text.trim_end().len());
     for mut sum in sums {
         sum.retain(|cell| !cell.is_empty());
         writer.row(sum);

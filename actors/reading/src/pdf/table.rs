@@ -2,9 +2,10 @@
 
 use std::ops::Range;
 
-use super::geometry::Rules;
+use super::cells::COLUMNS_MAX;
+use super::frames::{self, Strokes};
+use super::grid::Grid;
 use super::lines::{Cell, Line};
-use super::wrapping::push_line;
 
 /// The lines of a cell are no further apart, …
 const WRAP_PITCH_MAX: f32 = 1.7;
@@ -17,32 +18,118 @@ const CLOSER: f32 = 0.94;
 const LONE_LINES_MAX: usize = 12;
 /// The widest space in justified text.
 const SPACE_MAX: f32 = 2.5;
-const COLUMNS_MAX: usize = 256;
+/// A title is so much larger than the names below it.
+const TITLE_SIZE_MIN: f32 = 1.25;
+/// The lines around a table that may be rows which it lacks.
+const NEAR_LINES_MAX: usize = 3;
 /// Lines of running text side by side from which they are columns of the page.
 const PROSE_LINES_MIN: usize = 5;
 
 pub struct Table {
     /// The lines that it takes.
     pub lines: Range<usize>,
-    pub rows: Vec<Vec<String>>,
+    pub grid: Grid,
 }
 
-/// The tables among lines. `rules` are the horizontal lines.
-pub fn find(lines: &[Line<'_>], rules: &Rules) -> Vec<Table> {
-    let (mut tables, mut at, mut free) = (Vec::new(), 0, 0);
+/// The tables among lines. `open`: the table that ended the page before, of which a single row may be left.
+pub fn find(lines: &[Line<'_>], strokes: &Strokes, open: Option<&Grid>) -> Vec<Table> {
+    let ties = frames::ties(lines, strokes);
+    let is_tied = |at: usize| ties.get(at) == Some(&true);
+    let (mut tables, mut at, mut free) = (Vec::<Table>::new(), 0, 0);
     while at < lines.len() {
         let mut last = at;
-        while let Some(next) = next_row(lines, last) {
+        while let Some(next) = match is_tied(last + 1) {
+            true => Some(last + 1),
+            false => next_row(lines, last).filter(|&next| !is_frame_edge(lines, last, next, &ties, strokes)),
+        } {
             last = next;
         }
-        if last > at {
-            let table = table(lines, free, at..last + 1, rules);
-            (last, free) = (table.lines.end - 1, table.lines.end);
+        let core = without_texts(lines, at..last + 1, &ties, strokes);
+        let is_rest = || {
+            free == 0 && at < NEAR_LINES_MAX && open.is_some_and(|open| open.has_row_like(&lines[core.start]))
+        };
+        if core.len() > 1 || (core.len() == 1 && is_rest()) {
+            let table = table(lines, free, core, strokes);
+            (last, free) = (last.max(table.lines.end - 1), table.lines.end);
             tables.push(table);
         }
         at = last + 1;
     }
+    for at in 0..tables.len() {
+        let next = tables.get(at + 1).map_or(lines.len(), |next| next.lines.start);
+        let Table { lines: own, grid } = &mut tables[at];
+        grid.has_unsure_extent = lines[own.end..next]
+            .iter()
+            .take(NEAR_LINES_MAX)
+            .any(|line| grid.has_row_like(line));
+    }
     tables
+}
+
+/// Whether a frame begins or ends between two rows, and what stands outside is a caption, a note or another table.
+fn is_frame_edge(lines: &[Line<'_>], last: usize, next: usize, ties: &[bool], strokes: &Strokes) -> bool {
+    let (above, below) = (&lines[last], &lines[next]);
+    let is_tied = |at: usize| ties.get(at) == Some(&true);
+    if is_tied(last) {
+        let is_closed = above.has_amounts() && strokes.above(lines, last + 1).next().is_some();
+        let is_in_line = |cell: &Cell<'_>| {
+            cell.is_value()
+                && above
+                    .cells
+                    .iter()
+                    .any(|other| other.is_value() && other.overlaps(cell))
+        };
+        let is_row =
+            below.has_amounts() && below.cells.iter().skip(1).any(is_in_line) && !spans(below, above);
+        return is_closed && !is_row && (is_tied(next + 1) || below.cells.len() < above.cells.len());
+    }
+    if below.has_amounts() {
+        return false;
+    }
+    let is_caption = spans(above, below)
+        || above.cells.len() < below.cells.len()
+        || above.cells[above.cells.len() - 1].phrases[0].is_prose();
+    is_tied(next + 1) && (is_caption || (last + 1 < next && !is_tied(last + 2)))
+}
+
+/// Leaves out the title and the notes that share a frame with a table, and short lines above its names.
+fn without_texts(lines: &[Line<'_>], run: Range<usize>, ties: &[bool], strokes: &Strokes) -> Range<usize> {
+    let is_row = |at: &usize| (2..=COLUMNS_MAX).contains(&lines[*at].cells.len());
+    let (Some(mut first), Some(mut last)) = (run.clone().find(is_row), run.clone().rfind(is_row)) else {
+        return run.start..run.start;
+    };
+    let rows = &lines[first..=last];
+    let left = rows.iter().map(Line::left).fold(f32::MAX, f32::min);
+    let right = rows.iter().map(Line::right).fold(f32::MIN, f32::max);
+    let is_label = |line: &Line<'_>| line.left() < left + 2.0 * line.size;
+    let widest = rows.iter().map(|line| line.cells.len()).max().unwrap_or_default();
+    let full = (first..last)
+        .find(|&at| 3 * lines[at].cells.len() >= 2 * widest)
+        .unwrap_or(first);
+    let is_names = is_label(&lines[full])
+        && !lines[full].has_amounts()
+        && lines[full].text().starts_with(char::is_uppercase);
+    if let Some(text) = (first..full)
+        .rfind(|&at| is_label(&lines[at]))
+        .filter(|&text| is_names && !ties[text + 1])
+    {
+        return text + 1..last + 1;
+    }
+    let is_cell = |at: usize| strokes.divide(&lines[at], left, right);
+    // The name of a group has no rule across the table below it, as a title has.
+    let is_name = |at: usize| {
+        let is_closed = strokes.above(lines, at + 1).any(|rule| rule.from < left + 1.0);
+        !is_closed && (!is_label(&lines[at]) || lines[at].right() < lines[last].cells[1].left)
+    };
+    let size_max = TITLE_SIZE_MIN * lines[first].size;
+    while first > run.start && lines[first - 1].size < size_max && (is_cell(first - 1) || is_name(first - 1))
+    {
+        first -= 1;
+    }
+    while last + 1 < run.end && is_cell(last + 1) {
+        last += 1;
+    }
+    first..last + 1
 }
 
 /// The next line with several cells, if it is of the same table.
@@ -83,7 +170,7 @@ fn next_row(lines: &[Line<'_>], at: usize) -> Option<usize> {
     let is_aligned = |cell: &&Cell<'_>| {
         row.cells
             .iter()
-            .any(|above| are_aligned(above, cell, 0.3 * row.size))
+            .any(|above| above.span().is_aligned(cell.span(), 0.3 * row.size))
     };
     let aligned = next.cells.iter().filter(is_aligned).count();
     let is_crossing = spans(row, next) || spans(next, row);
@@ -132,13 +219,6 @@ fn is_apart(lines: &[Line<'_>], outer: usize, row: usize, inner: usize) -> bool 
             && pitch(outer, row) > (2.0 * pitch(row, inner)).max(ROW_PITCH_MAX))
 }
 
-fn are_aligned(one: &Cell<'_>, other: &Cell<'_>, slack: f32) -> bool {
-    let (left, right) = (one.left - other.left, one.right - other.right);
-    [left, right, left.midpoint(right)]
-        .iter()
-        .any(|shift| shift.abs() < slack)
-}
-
 /// Whether a cell of one line reaches over two cells of another.
 fn spans(line: &Line<'_>, other: &Line<'_>) -> bool {
     let is_wide = |cell: &Cell<'_>| {
@@ -153,21 +233,22 @@ fn spans(line: &Line<'_>, other: &Line<'_>) -> bool {
 }
 
 /// The table of these lines, with the wrapped lines before its first row, from `free` on, and behind its last.
-fn table(all: &[Line<'_>], free: usize, core: Range<usize>, rules: &Rules) -> Table {
-    let mut joins = joins(&all[core.clone()], rules);
+fn table(all: &[Line<'_>], free: usize, core: Range<usize>, strokes: &Strokes) -> Table {
+    let mut joins = joins(&all[core.clone()], strokes);
+    let is_drawn = join_drawn_rows(&all[core.clone()], strokes, &mut joins);
     let pitch = |at: usize| all[at].pitch_from(&all[at - 1]);
     let starts = (core.start + 1..core.end).filter(|at| !joins[at - core.start]);
     let row_pitch = starts.map(pitch).fold(WRAP_PITCH_MAX / CLOSER, f32::min);
-    let is_prose = is_prose(&all[core.clone()]);
+    let is_prose = !is_drawn && is_prose(&all[core.clone()]);
     let wraps = |lone: &Line<'_>, row: &Line<'_>, at: usize| {
         let is_of = |cell: &Cell<'_>| {
-            (is_prose || !cell.is_value()) && are_aligned(cell, &lone.cells[0], 0.06 * row.size)
+            (is_prose || !cell.is_value()) && cell.span().is_aligned(lone.cells[0].span(), 0.06 * row.size)
         };
         lone.cells.len() == 1
             && row.cells.iter().any(is_of)
             && !spans(lone, row)
             && (0.7 * row.size..1.1 * row.size).contains(&lone.size)
-            && !is_ruled(&all[at - 1], &all[at], rules)
+            && strokes.above(all, at).next().is_none()
             && pitch(at) < WRAP_PITCH_MAX
             && (is_prose || pitch(at) < CLOSER * row_pitch || is_drawn_within(&all[at], &all[at - 1]))
     };
@@ -183,31 +264,68 @@ fn table(all: &[Line<'_>], free: usize, core: Range<usize>, rules: &Rules) -> Ta
         lines.end += 1;
         joins.push(true);
     }
-    let taken = &all[lines.clone()];
-    let columns = columns(taken);
+    if is_prose {
+        joins.fill(true);
+    }
+    while lines.start > free && is_group(all, lines.clone(), strokes) {
+        lines.start -= 1;
+        joins.insert(0, false);
+    }
+    let mut grid = Grid::of(&all[lines.clone()], &joins, strokes);
+    // Names that were left above the table.
+    grid.has_unsure_names |= lines.start > 0 && grid.has_amounts() && {
+        let above = &all[lines.start - 1];
+        let is_closed = strokes.above(all, lines.start).next().is_some() && !grid.names.is_empty();
+        above.cells.len() > 1
+            && pitch(lines.start) < ROW_PITCH_MAX
+            && above.size > 0.9 * all[lines.start].size
+            && !is_closed
+    };
+    Table { lines, grid }
+}
 
-    let mut rows: Vec<Vec<String>> = Vec::new();
-    for (line, is_joined) in taken.iter().zip(joins) {
-        if rows.is_empty() || !(is_joined || is_prose) {
-            rows.push(vec![String::new(); columns.len()]);
-        }
-        let mut free = 0;
-        for cell in &line.cells {
-            // Two cells of a line share a column only if no other is left.
-            let column = column_of(cell, &columns).max(free).min(columns.len() - 1);
-            if let Some(text) = rows.last_mut().and_then(|row| row.get_mut(column)) {
-                let next = cell.text();
-                // A space would make one number of two.
-                if text.ends_with(char::is_numeric) && next.starts_with(char::is_numeric) {
-                    text.push(';');
-                }
-                push_line(text, &next);
-            }
-            free = column + 1;
+/// Whether the line above a table names a group of its columns: a rule of its own leaves out the first column.
+fn is_group(all: &[Line<'_>], table: Range<usize>, strokes: &Strokes) -> bool {
+    let (line, first) = (&all[table.start - 1], &all[table.start]);
+    let Some(row) = all[table.clone()].iter().rfind(|row| row.cells.len() > 1) else {
+        return false;
+    };
+    let mut rules = strokes.above(all, table.start).peekable();
+    line.left() > row.cells[0].right
+        && !strokes.divide(first, row.left(), row.right())
+        && !first.has_amounts()
+        && first.pitch_from(line) < ROW_PITCH_MAX
+        && rules.peek().is_some()
+        && rules.all(|rule| rule.from > row.cells[0].right)
+}
+
+/// Makes one row of the lines between two rules, if the table draws its cells; whether it does. Rules may also part groups of rows.
+fn join_drawn_rows(lines: &[Line<'_>], strokes: &Strokes, joins: &mut [bool]) -> bool {
+    let ruled = (1..lines.len()).filter(|&at| strokes.above(lines, at).next().is_some());
+    let edges: Vec<usize> = [0].into_iter().chain(ruled).chain([lines.len()]).collect();
+    let is_divided =
+        |line: &&Line<'_>| strokes.divide(line, line.left() - line.size, line.right() + line.size);
+    if edges.len() < 3
+        || 2 * lines.iter().filter(is_divided).count()
+            < lines.iter().filter(|line| line.cells.len() > 1).count()
+    {
+        return false;
+    }
+    for band in edges.windows(2) {
+        let within = &lines[band[0]..band[1]];
+        let with_values = within.iter().filter(|line| line.has_amounts()).count();
+        let is_whole_row = |line: &Line<'_>| {
+            line.cells.len() >= within[0].cells.len().max(3)
+                && !line
+                    .phrases()
+                    .any(|phrase| phrase.text.starts_with(char::is_lowercase))
+        };
+        let is_one_row = (with_values == 1 || edges.len() > 3) && !within[1..].iter().any(is_whole_row);
+        if with_values <= 1 && (band[0] == 0 || is_one_row) {
+            joins[band[0] + 1..band[1]].fill(true);
         }
     }
-    put_names_above_values(&mut rows);
-    Table { lines, rows }
+    true
 }
 
 /// Whether the lines are columns of running text that were drawn line by line.
@@ -227,10 +345,10 @@ fn is_prose(lines: &[Line<'_>]) -> bool {
             > lines.len()
 }
 
-/// For each line, whether it is of the same row as the line above. The first and the last line have several cells.
-fn joins(lines: &[Line<'_>], rules: &Rules) -> Vec<bool> {
+/// For each line, whether it is of the same row as the line above.
+fn joins(lines: &[Line<'_>], strokes: &Strokes) -> Vec<bool> {
     let pitch = |at: usize| lines[at].pitch_from(&lines[at - 1]);
-    let is_ruled = |at: usize| is_ruled(&lines[at - 1], &lines[at], rules);
+    let is_ruled = |at: usize| strokes.above(lines, at).next().is_some();
     let is_within = |at: usize| is_drawn_within(&lines[at], &lines[at - 1]);
     let is_drawn_by_columns = lines.len() > 2 && (1..lines.len()).all(is_within);
     let mut joins = vec![false; lines.len()];
@@ -309,76 +427,4 @@ fn is_drawn_within(line: &Line<'_>, above: &Line<'_>) -> bool {
     let orders = || above.phrases().map(|phrase| phrase.order);
     let first = line.phrases().map(|phrase| phrase.order).min();
     orders().min() < first && first < orders().max()
-}
-
-/// Whether a border runs between two lines. An underline ends with its text.
-fn is_ruled(above: &Line<'_>, below: &Line<'_>, rules: &Rules) -> bool {
-    rules
-        .between(above.bottom, below.top - 0.5 * below.size)
-        .any(|rule| {
-            let is_underline = rule.at < above.bottom + 0.25 * above.size
-                && above
-                    .cells
-                    .iter()
-                    .any(|cell| cell.left - 1.0 < rule.from && rule.to < cell.right + 1.0);
-            !is_underline && rule.from < below.right() && below.left() < rule.to
-        })
-}
-
-/// The left and right ends of the columns. The fullest lines come first, so that a cell across several columns does not join them.
-fn columns(lines: &[Line<'_>]) -> Vec<(f32, f32)> {
-    let mut fullest: Vec<&Line<'_>> = lines.iter().collect();
-    fullest.sort_by_key(|line| std::cmp::Reverse(line.cells.len()));
-    let mut columns: Vec<(f32, f32)> = Vec::new();
-    for line in fullest {
-        for (at, cell) in line.cells.iter().enumerate() {
-            let right = line
-                .cells
-                .get(at + 1)
-                .map_or(cell.right, |next| cell.right.min(next.left));
-            let first = columns.partition_point(|column| column.1 <= cell.left);
-            match columns[first..]
-                .iter()
-                .take_while(|column| column.0 < right)
-                .count()
-            {
-                0 if columns.len() < COLUMNS_MAX => columns.insert(first, (cell.left, right)),
-                1 => columns[first] = (columns[first].0.min(cell.left), columns[first].1.max(right)),
-                _ => {}
-            }
-        }
-    }
-    columns
-}
-
-/// The first column that a cell overlaps; the last one for a value, which ends with its column.
-fn column_of(cell: &Cell<'_>, columns: &[(f32, f32)]) -> usize {
-    let first = columns.partition_point(|column| column.1 <= cell.left);
-    let last = columns
-        .partition_point(|column| column.0 < cell.right)
-        .saturating_sub(1);
-    if last > first && cell.is_value() {
-        last
-    } else {
-        first
-    }
-}
-
-/// Joins a name that has nothing below it with its neighbour that has no name: in a wide column, a centred name and the amounts at the
-/// right do not overlap.
-fn put_names_above_values(rows: &mut [Vec<String>]) {
-    let Some((names, below)) = rows.split_first_mut().filter(|(_, below)| !below.is_empty()) else {
-        return;
-    };
-    for column in (0..names.len()).rev() {
-        if below.iter().any(|row| !row[column].is_empty()) {
-            continue;
-        }
-        let mut beside = [column + 1, column.wrapping_sub(1)].into_iter();
-        if let Some(nameless) = beside.find(|&other| names.get(other).is_some_and(String::is_empty)) {
-            names.swap(column, nameless);
-            names.remove(column);
-            below.iter_mut().for_each(|row| _ = row.remove(column));
-        }
-    }
 }

@@ -1,6 +1,8 @@
 //! Pages that are drawn by hand. `tests/e2e/assistant/printed_pages.rs` has those that a browser prints.
 
 #![allow(clippy::unwrap_used)]
+mod tables;
+
 use super::*;
 
 /// A page with these lines above a grey picture of 400 by 100 pixels.

@@ -119,7 +119,11 @@ pub fn of(glyphs: &[Glyph], text: &str) -> Vec<Word> {
                 continue;
             }
             let last = before.replace(glyph);
-            let last = last.filter(|last| gap(last, glyph) < space_min && last.is_struck == glyph.is_struck);
+            let is_another =
+                |last: &Glyph| last.object != glyph.object && are_two_names(letters(last), letters(glyph));
+            let last = last.filter(|last| {
+                gap(last, glyph) < space_min && last.is_struck == glyph.is_struck && !is_another(last)
+            });
             if let (Some(last), Some(word)) = (last, words.last_mut()) {
                 let is_on_top = glyph.start.0 < last.start.0 + 0.4 * (last.end.0 - last.start.0);
                 match (accent(letters(last)), accent(letters(glyph))) {
@@ -157,6 +161,11 @@ pub fn of(glyphs: &[Glyph], text: &str) -> Vec<Word> {
     mark_even_spaces(&mut words);
     words.retain(|word| !word.text.is_empty());
     words
+}
+
+/// Whether texts that touch may be the names of two narrow columns.
+pub fn are_two_names(one: &str, next: &str) -> bool {
+    one.ends_with(char::is_lowercase) && next.starts_with(char::is_uppercase)
 }
 
 fn mark_even_spaces(words: &mut [Word]) {
