@@ -28,7 +28,7 @@ DENY = $$([ -x tests/.cache/cargo-deny/bin/cargo-deny ] && echo tests/.cache/car
 
 .PHONY: help run setup build dist test test-rust test-models test-browser test-planner test-clients test-packages test-upgrade faults fuzz
 .PHONY: test-long test-catalog test-kubernetes
-.PHONY: web web-check bench bench-requests bench-index bench-catalog bench-setup bench-cluster bench-replicas bench-company bench-documents bench-browser lint deny fmt clean-cache
+.PHONY: web web-check bench bench-requests bench-index bench-catalog bench-setup bench-cluster bench-replicas bench-company bench-documents bench-tables bench-browser lint deny fmt clean-cache
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  %-16s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -155,6 +155,10 @@ bench-replicas: ## the calls of a server with one thread: three replicas beside 
 
 bench-company: ## 5,000 people, 500 servers and a million chats on 1, 3 and 5 nodes; needs 20 GB of disk
 	$(CARGO) run --profile dist -- bench company
+
+bench-tables: ## how many figures of PDF tables keep their row and name; needs ICDAR_FOLDER, see actors/reading/benches/pdf_tables.rs
+	ICDAR_FOLDER="$(or $(realpath $(ICDAR_FOLDER)),$(error $@ needs ICDAR_FOLDER=FOLDER))" \
+	    $(CARGO) bench --profile dist -p troupe-reading --bench pdf_tables
 
 bench-documents: ## how fast and how well passages are found, how fast a PDF is read; needs setup and build once
 	tests/setup questions
