@@ -2,7 +2,7 @@
 //!
 //! `cargo bench --profile dist -p troupe-reading --bench pdf`
 //!
-//! Goals: 3,000 pages take at most 12 times as long as 300, and at most 3 times as long as with Poppler.
+//! Goals: 3,000 pages take at most 12 times as long as 300, and at most 1.5 times as long as with Poppler.
 
 use std::error::Error;
 use std::fmt::Write;
@@ -124,7 +124,7 @@ fn main() -> Outcome<()> {
     );
     if let Some(poppler) = poppler {
         println!(
-            "3000 pages take {:.1} times as long as pdftotext (goal: at most 3)",
+            "3000 pages take {:.1} times as long as pdftotext (goal: at most 1.5)",
             long / poppler
         );
     }
