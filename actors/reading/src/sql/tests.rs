@@ -231,6 +231,18 @@ fn marks_and_struck_cells_leave_a_column_of_amounts() {
 }
 
 #[test]
+fn nameless_rest_puts_the_table_before_it_in_doubt() {
+    for (names, doubts) in [("| A | B |", 1), ("| Pier | Berths |", 0)] {
+        let text = format!(
+            "| Boat | Fee |\n| --- | --- |\n| Tern | 12 |\n\n{}\n\n{names}\n| --- | --- |\n| Gull | 30 |\n",
+            Unsure::Extent.sentence()
+        );
+        let database = Database::of(&text).unwrap();
+        assert_eq!(database.tables[0].unsure.len(), doubts, "{names}");
+    }
+}
+
+#[test]
 fn doubt_about_one_part_holds_for_the_whole_table() {
     let (names, doubt) = ("| Boat | Fee |\n| --- | --- |\n", Unsure::Names.sentence());
     let text = format!(

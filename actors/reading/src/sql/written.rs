@@ -14,6 +14,7 @@ use crate::tables::notation::Notation;
 use crate::tables::raised_cents;
 use crate::tables::remarks::{HIDDEN_SHEET, before_remarks};
 use crate::tables::rows::{Row, sampled};
+use crate::tables::sheet::letters;
 use crate::tables::unsure::Unsure;
 use crate::tables::values::DecimalSign;
 
@@ -81,6 +82,13 @@ pub fn written(text: &str) -> Vec<Written<'_>> {
                 let continues = |last: &&mut Written<'_>| {
                     may_continue && last.header == header && (caption.is_empty() || caption == last.caption)
                 };
+                // Rows without names that may be a part of a table are most likely the rest of the one before.
+                if stated.contains(&Unsure::Extent)
+                    && is_nameless(header)
+                    && let Some(last) = tables.last_mut()
+                {
+                    last.add_doubt(Unsure::Extent, last.parts[0].start);
+                }
                 match tables.last_mut().filter(continues) {
                     Some(last) => last.parts.push(rows),
                     None => tables.push(Written {
@@ -94,9 +102,7 @@ pub fn written(text: &str) -> Vec<Written<'_>> {
                 }
                 if let Some(table) = tables.last_mut() {
                     for unsure in stated.drain(..) {
-                        if table.unsure.iter().all(|(known, _)| *known != unsure) {
-                            table.unsure.push((unsure, at));
-                        }
+                        table.add_doubt(unsure, at);
                     }
                 }
                 may_continue = true;
@@ -106,7 +112,19 @@ pub fn written(text: &str) -> Vec<Written<'_>> {
     tables
 }
 
+/// Whether the columns have only the letters that stand for missing names.
+fn is_nameless(header: &str) -> bool {
+    let names = cells(header);
+    names.iter().enumerate().all(|(at, name)| *name == letters(at))
+}
+
 impl Written<'_> {
+    fn add_doubt(&mut self, unsure: Unsure, at: usize) {
+        if self.unsure.iter().all(|(known, _)| *known != unsure) {
+            self.unsure.push((unsure, at));
+        }
+    }
+
     /// Its rows; `at` is the number of each. Exports that were joined repeat their header.
     pub fn rows<'t>(&self, text: &'t str, layout: Layout) -> impl Iterator<Item = Row<'t>> {
         let lines = self.parts.iter().flat_map(move |part| text[part.clone()].lines());
