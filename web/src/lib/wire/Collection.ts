@@ -17,16 +17,16 @@ owner: string,
  */
 user?: string, 
 /**
- * Whether all users can search the collection. Its owner adds and removes documents; administrators can do so,
- * too, while the collection is shared.
+ * Whether all users can search the collection: `everyone` is among its readers or writers.
  */
 shared: boolean, 
 /**
- * Who can search the collection.
+ * Who can search the collection: `everyone`, `user:NAME`, `group:NAME`, `key:NAME` or `role:ROLE`. Empty unless
+ * the caller manages the collection.
  */
 readers: Array<string>, 
 /**
- * Who can also add, replace and remove documents.
+ * Who can also add, replace and remove documents. Empty unless the caller manages the collection.
  */
 writers: Array<string>, 
 /**
@@ -34,7 +34,8 @@ writers: Array<string>,
  */
 may_write: boolean, 
 /**
- * Whether the caller can change the rights and remove the collection.
+ * Whether the caller can change the rights and remove the collection. Its owner can, and so can administrators
+ * while it has a reader or writer.
  */
 may_manage: boolean, 
 /**

@@ -5,7 +5,7 @@
  */
 export type FoundPassage = { 
 /**
- * Name of the document.
+ * Path of the document, or its name if it has no path.
  */
 name: string, 
 /**
