@@ -8,9 +8,9 @@ use serde_json::{Map, Value, json};
 use sse_stream::SseByteStream;
 use troupe_protocol::retry;
 
-use super::adaptation::{Habits, Reasoning};
 use super::dialogue::{Call, Content, Dialogue, NO_SIGNATURE, NOTHING, Reply, Step};
 use super::error::EndpointError;
+use super::habits::{Habits, Reasoning};
 use super::listener::{ANSWER_BYTES_MAX, Listener};
 use super::parameters::accepted_name;
 use super::request::{Declaration, ToolChoice};

@@ -12,8 +12,7 @@ use super::adaptation::Attempt;
 use super::native::{NativeReply, Parts, Thought};
 use super::parameters::accepted_name;
 use super::picture::Picture;
-use super::reply::FunctionCall;
-use super::request::{ChatMessage, ChatRequest, Declaration};
+use super::request::{ChatMessage, ChatRequest, Declaration, FunctionCall};
 use crate::Arguments;
 
 /// Several endpoints accept no empty text.

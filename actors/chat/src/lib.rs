@@ -13,7 +13,8 @@
 //!   of the answer; `written_calls`: calls within its text; `repetition`: answers without an end; `ending`: why it ended. Pure
 //! - `listener`: hands text on
 //! - [`error`]: what goes wrong, and whether another attempt may help. Pure
-//! - `adaptation`: what an endpoint refuses, and how requests change because of it; `context`: how much its model reads. Pure
+//! - `adaptation`: what an endpoint refuses, and how requests change because of it; `habits`: these changes as they are stored
+//! - `context`: how much its model reads. Pure
 //! - here: the client, with retries, outages and costs for all APIs
 
 mod adaptation;
@@ -23,6 +24,7 @@ mod context;
 mod dialogue;
 mod ending;
 pub mod error;
+mod habits;
 mod listener;
 pub mod models;
 mod native;
@@ -54,13 +56,14 @@ pub use ending::Ending;
 pub use error::{EndpointError, Outage};
 pub use native::NativeReply;
 pub use picture::Picture;
-pub use reply::{ChatReply, FunctionCall};
-pub use request::{ChatMessage, ChatRequest, FunctionTool, ToolChoice};
+pub use reply::ChatReply;
+pub use request::{ChatMessage, ChatRequest, FunctionCall, FunctionTool, ToolChoice};
 pub use service::Service;
 
-use adaptation::{Attempt, Habits};
+use adaptation::Attempt;
 use context::{KnownContext, Limit};
 use dialogue::Dialogue;
+use habits::Habits;
 use listener::Listener;
 use sign_in::{Credentials, SignIn};
 use thoughts::Spoken;

@@ -2,11 +2,11 @@
 
 use serde_json::{Value, json};
 
-use super::adaptation::Habits;
+use super::habits::Habits;
 use super::native::NativeReply;
 use super::parameters::{self, accepted_name};
 use super::picture::Picture;
-use super::reply::FunctionCall;
+use crate::Arguments;
 
 /// Longest description of a function for endpoints that refuse long ones, in characters.
 pub(super) const SHORT_DESCRIPTION_CHARS_MAX: usize = 1_024;
@@ -46,6 +46,16 @@ pub enum ChatMessage {
     },
     /// A picture that belongs to the user's message or the result before it.
     Picture(Picture),
+}
+
+/// A call of a function.
+#[derive(Debug, Clone, PartialEq)]
+pub struct FunctionCall {
+    /// What its result is to be sent with.
+    pub id: String,
+    pub name: String,
+    /// Its arguments; not yet held against its schema.
+    pub arguments: Arguments,
 }
 
 /// A function that the model may call.

@@ -5,8 +5,7 @@ use serde_json::{Deserializer, Value};
 
 use super::ending::CALLS_MAX;
 use super::parameters::accepted_name;
-use super::reply::FunctionCall;
-use super::request::ChatRequest;
+use super::request::{ChatRequest, FunctionCall};
 use crate::Arguments;
 
 const FUNCTION: &str = "<function=";

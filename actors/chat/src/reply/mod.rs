@@ -12,7 +12,7 @@ use super::ending::{CALLS_MAX, Ending};
 use super::error::EndpointError;
 use super::native::{NativeReply, Parts};
 use super::repetition::{Recent, said_once};
-use super::request::ChatRequest;
+use super::request::{ChatRequest, FunctionCall};
 use super::thoughts::{Said, Spoken};
 use super::written_calls::{self, Withholding};
 use crate::Arguments;
@@ -41,16 +41,6 @@ pub struct ChatReply {
     pub notes: Vec<String>,
     /// Whether it began with thoughts without an opening tag. `text` omits them, but they may have been handed on.
     pub began_with_thoughts: bool,
-}
-
-/// A call of a function.
-#[derive(Debug, Clone, PartialEq)]
-pub struct FunctionCall {
-    /// What its result is to be sent with.
-    pub id: String,
-    pub name: String,
-    /// Its arguments; not yet held against its schema.
-    pub arguments: Arguments,
 }
 
 /// A whole completion, or a piece of one.
