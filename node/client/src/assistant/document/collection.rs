@@ -51,7 +51,9 @@ pub(super) async fn run(client: &Client, args: CollectionArgs, output: Output) -
         }
         Some(name) if patch != CollectionPatch::default() => {
             let changed = client.patch(&["collections", &name], &patch).await?;
-            output.show(changed, |collection: Collection| rights_in_words(&collection))
+            output.show(changed, |collection: Collection| {
+                rights_in_words(&collection, &patch)
+            })
         }
         name => output.show(
             client.get(&["collections"], &[]).await?,
@@ -64,11 +66,13 @@ pub(super) async fn run(client: &Client, args: CollectionArgs, output: Output) -
     }
 }
 
-fn rights_in_words(collection: &Collection) -> String {
+fn rights_in_words(collection: &Collection, patch: &CollectionPatch) -> String {
     let name = &collection.name;
     let mut lines = Vec::new();
     if collection.shared {
-        lines.push(format!("Everyone can now read the documents in {name}."));
+        // A withdrawal does not keep anyone from a collection that everyone reads.
+        let when = if patch.remove.is_empty() { "now" } else { "still" };
+        lines.push(format!("Everyone can {when} read the documents in {name}."));
     }
     for (right, callers) in [("Readers", &collection.readers), ("Writers", &collection.writers)] {
         let is_said = right == "Readers" && *callers == ["everyone"];
