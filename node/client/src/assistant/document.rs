@@ -49,7 +49,7 @@ pub enum DocumentCommand {
     /// Make a collection mirror a folder, and wait until its files can be searched.
     ///
     /// A new file is added, a changed file becomes the next version of its document, and the document of a deleted file is
-    /// removed, whoever added it: give each folder its own collection. Documents without a path stay.
+    /// removed, even if another person added it: give each folder its own collection. Documents without a path stay.
     ///
     /// Hidden and empty files, lock files, symbolic links and files without the extension of a supported format are
     /// skipped. A folder or file that is empty or cannot be read removes nothing.

@@ -45,7 +45,7 @@ pub enum SecretCommand {
     ///
     /// Servers keep running. Nodes that are down get the key when they return. If the command is interrupted, run it again.
     ///
-    /// The cluster's certificate authority stays, so whoever has a removed node's data folder can pose as a member and get the
+    /// The cluster's certificate authority stays, so a person with a removed node's data folder can pose as a member and get the
     /// new key. First block their access to the port for nodes; if you cannot, create a new cluster.
     RotateKey,
 }
@@ -110,7 +110,7 @@ fn rotated_in_words(rotation: &SecretsKeyRotation) -> String {
         ));
     }
     lines.push(
-        "The cluster's certificate authority stays. Whoever has a removed node's data folder and reaches the port for nodes \
+        "The cluster's certificate authority stays. A person who has a removed node's data folder and reaches the port for nodes \
          can pose as a member and get the new key. Block that access and rotate again, or create a new cluster.\n\
          Give backups a passphrase: cluster/identity.json and the vault's passphrase do not decrypt later backups or their secrets."
             .to_owned(),
