@@ -215,3 +215,19 @@ async fn figure_is_quoted_from_the_contract_that_names_the_customer_at_its_top()
     let said = answer(&node.api, "what is the monthly rent of Fjord Foods?", None).await;
     assert!(said.starts_with("I am not sure"), "{said}");
 }
+
+#[tokio::test]
+async fn table_over_two_pages_is_summed_whole_and_cited_with_both() {
+    let node = Node::start().await;
+    let rows = |piers: std::ops::Range<u32>| -> String {
+        piers
+            .map(|pier| format!("Pier {pier}{:24}{pier}0\n", ""))
+            .collect()
+    };
+    let pages = [format!("{:32}Fee\n{}", "Berth", rows(10..20)), rows(20..30)];
+    let fees = read(&node.api, "fees.pdf", troupe_tests::files::pdf(&pages)).await;
+    assert_eq!(
+        answer(&node.api, "what is the total fee?", Some(&fees)).await,
+        "The sum of Fee is 3900, over 20 rows. [1]\n\n[1] fees.pdf, pages 1 to 2"
+    );
+}

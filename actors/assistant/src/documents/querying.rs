@@ -52,6 +52,9 @@ pub struct TableSource {
     pub sheet: Option<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub page: Option<u32>,
+    /// Only for a table that continues over pages.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub last_page: Option<u32>,
     /// How the table differs from the document.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub notes: Vec<String>,
@@ -60,10 +63,11 @@ pub struct TableSource {
 impl std::fmt::Display for TableSource {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         write!(f, "Table {} is from {}", quoted(&self.table), self.name)?;
-        match (&self.sheet, self.page) {
-            (Some(sheet), _) => write!(f, ", sheet {sheet}.")?,
-            (None, Some(page)) => write!(f, ", page {page}.")?,
-            (None, None) => write!(f, ".")?,
+        match (&self.sheet, self.page, self.last_page) {
+            (Some(sheet), ..) => write!(f, ", sheet {sheet}.")?,
+            (None, Some(page), Some(last)) => write!(f, ", pages {page} to {last}.")?,
+            (None, Some(page), None) => write!(f, ", page {page}.")?,
+            (None, None, _) => write!(f, ".")?,
         }
         self.notes.iter().try_for_each(|note| write!(f, " {note}"))
     }
@@ -313,12 +317,16 @@ impl DocumentsHandle {
             if entry.record.kind() == Kind::Pdf && !table.unsure.is_empty() {
                 notes.push(CHECK_THE_PAGE.to_owned());
             }
+            let page = entry.page_at(table.at);
             let source = TableSource {
                 table: name.clone(),
                 document_id: Some(entry.record.id),
                 name: entry.record.title().to_owned(),
                 sheet: sheets[number].map(str::to_owned),
-                page: entry.page_at(table.at),
+                page,
+                last_page: entry
+                    .page_at(table.last_part_at)
+                    .filter(|last| Some(*last) != page),
                 notes: [&notes[..], entry.record.notes()].concat(),
             };
             let database = Arc::clone(&database);

@@ -59,6 +59,7 @@ impl DocumentsHandle {
                     name: format!("the tool result {name}"),
                     sheet: None,
                     page: None,
+                    last_page: None,
                     notes: [&text.notes[..], &bound.table().notes[..]].concat(),
                 };
                 tables.push((bound, source));

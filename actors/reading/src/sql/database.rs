@@ -60,6 +60,8 @@ pub struct Table {
     pub is_hidden: bool,
     /// Where its first row is in the text, in bytes.
     pub at: usize,
+    /// The same for the first row of its last part, if it continues over pages.
+    pub last_part_at: usize,
     pub columns: Vec<(String, ColumnType)>,
     pub rows: usize,
     /// How it differs from the table in the document.
@@ -265,6 +267,7 @@ impl Table {
     fn place_as(&mut self, written: &Written<'_>) {
         self.heading = written.heading.map(str::to_owned);
         self.at = written.parts.first().map_or(0, |part| part.start);
+        self.last_part_at = written.parts.last().map_or(0, |part| part.start);
         self.is_hidden = written.is_hidden;
         if written.is_hidden {
             self.add_doubt("This sheet is hidden in the workbook.".to_owned());

@@ -28,6 +28,7 @@ struct Listed {
     hidden: bool,
     sheet: Option<String>,
     page: Option<u32>,
+    last_page: Option<u32>,
     columns: Vec<ListedColumn>,
     doubts: Vec<String>,
     #[serde(default)]
@@ -100,10 +101,11 @@ fn whole<'a>(parts: &[Listed], source: Arc<dyn Source + 'a>) -> Table<'a> {
     if parts.len() == 1 {
         table.totals.clone_from(&first.totals);
         table.title += &format!(" {}", first.heading.as_deref().unwrap_or_default());
-        table.origin += &match (&first.sheet, first.page) {
-            (Some(sheet), _) => format!(", sheet {sheet}"),
-            (None, Some(page)) => format!(", page {page}"),
-            (None, None) => String::new(),
+        table.origin += &match (&first.sheet, first.page, first.last_page) {
+            (Some(sheet), ..) => format!(", sheet {sheet}"),
+            (None, Some(page), Some(last)) => format!(", pages {page} to {last}"),
+            (None, Some(page), None) => format!(", page {page}"),
+            (None, None, _) => String::new(),
         };
         return table;
     }
