@@ -88,6 +88,13 @@ async fn back_up(client: &Client, args: BackupArgs, output: Output) -> Result<Ex
     let key = read_key(args.passphrase_file.as_deref(), None)?;
     let headers = key_header(key.as_ref())?;
     let is_replaced = args.file.exists();
+    if let Some(passphrase_file) = &args.passphrase_file
+        && is_replaced
+        && passphrase_file.canonicalize().ok() == args.file.canonicalize().ok()
+    {
+        let reason = "the backup would replace the file with its passphrase; choose another path";
+        return Err(CliError::Usage(reason.to_owned()));
+    }
     let bytes = client
         .download(&["cluster", "backup"], &query, headers, &args.file)
         .await?;

@@ -250,6 +250,9 @@ async fn a_backup_with_a_passphrase_shows_nothing_and_restores_into_another_clus
         assert!(holds(clear, word) && !holds(backup, word), "{word}");
     }
 
+    let refused = old.cli(&["backup", right, "--passphrase-file", right]).await;
+    assert!(refused.stderr.contains("choose another path"), "{refused:?}");
+
     let said = old.cli(&["backup", "verify", backup]).await.ok();
     assert!(
         said.contains("undamaged") && said.contains("not checked"),
