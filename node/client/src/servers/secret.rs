@@ -97,8 +97,8 @@ fn rotated_in_words(rotation: &SecretsKeyRotation) -> String {
     }
     if !rotation.secrets.is_empty() || rotation.account_secrets > 0 {
         lines.push(
-            "A removed node has the values from before its removal, also of deleted secrets. Replace these where they were \
-             issued, unless you did so after an earlier rotation and have removed no node since:"
+            "If you have removed a node, it has the values from before its removal, also of deleted secrets. Replace these \
+             where they were issued, unless you did so after an earlier rotation and have removed no node since:"
                 .to_owned(),
         );
     }
