@@ -154,7 +154,10 @@ async fn an_erased_person_leaves_no_words_on_any_node() {
     let tablet = first.api.with_key(key["key"].as_str());
     let erase = async {
         wait_approval(&first.api, ADA).await;
-        first.cli(&["user", "erase", "adeline", "--json"]).await.json()
+        first
+            .cli(&["user", "erase", "adeline", "--yes", "--json"])
+            .await
+            .json()
     };
     let (held, erased) = tokio::join!(ask_approval(&tablet, ADA), erase);
     assert!(held.status >= 400, "{held:?}");
@@ -211,9 +214,11 @@ async fn a_removed_user_is_erased_apart_from_a_namesake_and_on_a_node_that_retur
     cluster.wait_writable(0, "probe").await;
 
     let (first, id) = (&cluster.nodes[0], id.as_str().unwrap());
-    let refusal = first.cli(&["user", "erase", "ada"]).await.failed();
+    let refusal = first.cli(&["user", "erase", "ada", "--yes"]).await.failed();
     assert!(refusal.contains(id), "{refusal}");
-    let erased = first.cli(&["user", "erase", id]).await;
+    let unconfirmed = first.cli(&["user", "erase", id]).await;
+    assert!(unconfirmed.stderr.contains("add --yes"), "{unconfirmed:?}");
+    let erased = first.cli(&["user", "erase", id, "--yes"]).await;
     assert_eq!(erased.code, Some(1), "{erased:?}");
     assert!(
         erased.stdout.contains("1 chat,") && erased.stdout.contains("node node-2"),

@@ -33,9 +33,13 @@ pub(super) async fn erase(
     yes: bool,
     output: Output,
 ) -> Result<ExitCode, CliError> {
-    if !yes && has_terminal() {
+    if !yes && !has_terminal() {
+        let reason = "an erasure cannot be undone; to confirm it without a terminal, add --yes";
+        return Err(CliError::Usage(reason.to_owned()));
+    }
+    if !yes {
         ask_yes(&format!(
-            "Erase {name} with all chats, documents (also shared ones), accounts and private home folders? This cannot be undone."
+            "Erase {name} with all chats, documents, accounts and private home folders? This cannot be undone."
         ))?;
     }
     let answer = client

@@ -114,7 +114,7 @@ pub enum UserCommand {
     Erase {
         /// Name of the user, or the ID if several users have had the name.
         name: String,
-        /// Skip the confirmation prompt.
+        /// Skip the confirmation prompt. Required without a terminal.
         #[arg(long, short = 'y')]
         yes: bool,
     },
