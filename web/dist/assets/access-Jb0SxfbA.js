@@ -1,1 +1,0 @@
-function e(e,t){return r(e,t)?.shared?`Shared with everyone`:`Private`}function t({collection:e}){return e===`personal`?null:e}function n(e,t,n){return n===null?!1:n.role===`admin`||e.owner===n.name||r(e,t)?.owner===n.name}function r(e,n){return n.find(({name:n})=>n===t(e))}export{n,e as r,t};
