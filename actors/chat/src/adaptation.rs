@@ -7,6 +7,7 @@
 //! A refused schema is simplified, a refused tool is left out, long descriptions are cut, a refused picture becomes a text, and reasoning
 //! with an invalid signature is left out. Tools that are refused together with reasoning get `reasoning_effort: "none"`.
 
+use serde::Deserialize;
 use troupe_protocol::language_model::ModelApi;
 
 use super::error::EndpointError;
