@@ -11,7 +11,7 @@
 //! # Why the layout is ours
 //! PDFium is the best of the other engines, but it gives lines of text, not cells: an amount behind an empty cell loses its column.
 //! Tables would still need this layout, and a node without the library would need a second engine. Poppler keeps either rows or columns
-//! of text, not both. The faults of `unpdf` are in its layout, not in its parser; `hayro` would add a font renderer and was not measured.
+//! of text, not both. The faults of `unpdf` are in its layout, not in its parser; `hayro` only draws pages for models.
 //!
 //! | | Troupe | Layout of `unpdf` 0.52 | PDFium 161 | Poppler 22.12 | Poppler, `-layout` |
 //! | --- | --- | --- | --- | --- | --- |
