@@ -6,26 +6,36 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
+/// Stored with each answer, so empty fields are left out.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct Memo {
     /// The question in full, which "and in Paris?" changes.
+    #[serde(skip_serializing_if = "String::is_empty")]
     pub question: String,
     /// The figure of the answer, for "half of that": a number, perhaps with a unit or a currency behind a space.
+    #[serde(skip_serializing_if = "Option::is_none")]
     pub amount: Option<String>,
     /// Its day, for "what day of the week is that?"
+    #[serde(skip_serializing_if = "Option::is_none")]
     pub date: Option<jiff::civil::Date>,
     /// The line or the sentence that it quotes, for "at what time?"
+    #[serde(skip_serializing_if = "Option::is_none")]
     pub quote: Option<String>,
     /// The columns and values of its only row, for "in which room?"
+    #[serde(skip_serializing_if = "Vec::is_empty")]
     pub fields: Vec<(String, String)>,
     /// What it names, in its order, for "it", "her" and "the second one".
+    #[serde(skip_serializing_if = "Vec::is_empty")]
     pub things: Vec<Thing>,
     /// What to say after the calls.
+    #[serde(skip_serializing_if = "Option::is_none")]
     pub told: Option<Told>,
     /// What only one subject reads, by the subject's name.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub own: BTreeMap<String, Value>,
     /// Values for the whole conversation, by the name of their argument: `repo_path`.
+    #[serde(skip_serializing_if = "serde_json::Map::is_empty")]
     pub lasting: serde_json::Map<String, Value>,
 }
 
