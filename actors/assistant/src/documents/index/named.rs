@@ -129,14 +129,22 @@ fn similar_to<'a>(at: usize, segments: &[&'a Segment]) -> Vec<&'a Segment> {
     let shared_min = SHARED_SHORT_MIN + (SHARED_LONG_MIN - SHARED_SHORT_MIN) * length;
     let if_similar = |(number, other): (usize, &&'a Segment)| {
         let theirs = sample(other);
-        let shared = own
-            .iter()
-            .filter(|term| theirs.binary_search(term).is_ok())
-            .count();
-        let is_similar = shared as f32 >= shared_min * own.len().max(theirs.len()) as f32;
+        let is_similar = count_shared(own, theirs) as f32 >= shared_min * own.len().max(theirs.len()) as f32;
         (is_similar && number != at).then_some(*other)
     };
     segments.par_iter().enumerate().filter_map(if_similar).collect()
+}
+
+/// The terms that two sorted lists have in common. One pass, because a search compares with every document.
+fn count_shared(one: &[Term], other: &[Term]) -> usize {
+    let (mut shared, mut in_one, mut in_other) = (0, 0, 0);
+    while in_one < one.len() && in_other < other.len() {
+        let (own, theirs) = (one[in_one], other[in_other]);
+        shared += usize::from(own == theirs);
+        in_one += usize::from(own <= theirs);
+        in_other += usize::from(theirs <= own);
+    }
+    shared
 }
 
 fn sample(segment: &Segment) -> &[Term] {
