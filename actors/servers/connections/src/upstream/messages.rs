@@ -106,6 +106,11 @@ impl CallOptions {
         self.caller.or_else(principal)
     }
 
+    /// Whether the request has a caller, who may get the server's questions and notifications.
+    pub(super) fn is_of_caller(&self) -> bool {
+        self.caller().is_some() || self.progress.is_some() || self.questions.is_some()
+    }
+
     /// Whether Troupe requests progress although the caller may not: progress restarts the timeout.
     pub(super) fn needs_progress(&self, requested: &str) -> bool {
         self.timeout.is_some() && requested == method::TOOLS_CALL

@@ -256,8 +256,6 @@ async fn answer(
                 .unwrap_or_default();
             let (sender, notifications) = mpsc::channel(NOTIFICATIONS_MAX);
             let (to, questions) = QuestionsTo::channel(profile_of(&connection_key, &client));
-            // Troupe's own requests, such as health checks, have no caller, from whichever node they come.
-            let asked_in = asked_in.filter(|_| principal.0.is_some());
             let options = CallOptions {
                 principal: principal.0.map(Arc::new),
                 progress: wants_notifications.then_some(sender),

@@ -37,7 +37,7 @@ pub(super) enum Question {
         wants_notifications: bool,
         /// The users of the process that gets the request.
         connection_key: ConnectionKey,
-        /// The id that the asking node gave the request ([`request_id`]).
+        /// The id that the asking node gave the request ([`request_id`]); `None` for a request of Troupe itself, such as a health check.
         asked_in: Option<u128>,
         /// The lowest level of log messages that the caller wants.
         log_level: Option<LogLevel>,

@@ -199,7 +199,7 @@ impl Remote {
             client: options.client.as_str().to_owned(),
             wants_notifications: options.progress.is_some() || needs_progress,
             connection_key: connection_key.clone(),
-            asked_in: Some(request),
+            asked_in: options.is_of_caller().then_some(request),
             log_level: options.log_level,
         };
         let relay = CallRelay {

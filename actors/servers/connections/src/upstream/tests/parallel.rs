@@ -33,9 +33,13 @@ impl Client {
         }
     }
 
+    pub fn profile(&self) -> Profile {
+        self.to.profile()
+    }
+
     pub async fn call(&self, bed: &Bed, server: &str, tool: &str) -> String {
         let on_behalf_of = OnBehalfOf {
-            profile: self.to.profile(),
+            profile: self.profile(),
             owner: Owner::Identity("key"),
             session: Some(&self.session),
         };

@@ -465,6 +465,38 @@ async fn a_client_on_another_node_gets_questions_and_log_messages_during_paralle
     }
 }
 
+#[tokio::test]
+async fn a_request_of_troupe_itself_from_another_node_is_no_second_caller() {
+    let nodes = Nodes::new(2, 2).await;
+    let server = nodes.register_at(0, LEGACY);
+    let (bed, ann) = (&nodes.beds[0], Client::new("ann"));
+    let own = async {
+        let upstreams = &nodes.beds[1].upstreams;
+        let principal = Principal::anonymous();
+        let on_behalf_of = OnBehalfOf {
+            profile: ann.profile(),
+            ..OnBehalfOf::principal(&principal)
+        };
+        let upstream = upstreams.get_for(&name(&server), &on_behalf_of, soon()).await;
+        let params = raw(serde_json::json!({ "name": "hang", "arguments": {} }));
+        let options = CallOptions::own(soon());
+        upstream
+            .unwrap()
+            .request(method::TOOLS_CALL, params, options)
+            .await
+    };
+    let beside = async {
+        bed.logged(r#""name":"hang""#).await;
+        ann.call(bed, &server, "log").await;
+        assert_eq!(starts(&nodes.log()), 1, "both requests are at one process");
+        assert_eq!(ann.notified().await, 3);
+    };
+    tokio::select! {
+        () = beside => {}
+        hung = own => panic!("{hung:?}"),
+    }
+}
+
 /// Calls `pid` for the principal with this key.
 async fn pid_of(bed: &Bed, server: &str, who: &str) -> String {
     let principal = Principal {
