@@ -1,16 +1,16 @@
 //! Files as users upload them, valid and damaged; and the search of a data folder.
 
 use std::fmt::Write as _;
-use std::io::ErrorKind;
+use std::io::{ErrorKind, Read};
 use std::path::{Path, PathBuf};
 
+use flate2::bufread::MultiGzDecoder;
 use flate2::{Compress, Compression, FlushCompress};
 
 /// Lines of a page, below each other.
 const LINE_POINTS: u32 = 14;
 
-/// The files below a folder whose bytes contain an ASCII word. Follows no links and unpacks nothing. A running node may remove files
-/// meanwhile.
+/// The files below a folder that contain an ASCII word, also within gzip. Follows no links. A running node may remove files meanwhile.
 pub fn files_containing(folder: &Path, word: &str) -> Vec<PathBuf> {
     let mut found = Vec::new();
     for entry in std::fs::read_dir(folder).into_iter().flatten().flatten() {
@@ -18,7 +18,7 @@ pub fn files_containing(folder: &Path, word: &str) -> Vec<PathBuf> {
         match entry.file_type() {
             Ok(kind) if kind.is_dir() => found.extend(files_containing(&path, word)),
             Ok(kind) if kind.is_file() => match std::fs::read(&path) {
-                Ok(bytes) if String::from_utf8_lossy(&bytes).contains(word) => found.push(path),
+                Ok(bytes) if contains(&bytes, word) => found.push(path),
                 Err(error) if error.kind() != ErrorKind::NotFound => {
                     panic!("cannot read {}: {error}", path.display())
                 }
@@ -28,6 +28,13 @@ pub fn files_containing(folder: &Path, word: &str) -> Vec<PathBuf> {
         }
     }
     found
+}
+
+fn contains(bytes: &[u8], word: &str) -> bool {
+    // Other files give nothing, and an unfinished one gives its beginning.
+    let mut unpacked = Vec::new();
+    let _ = MultiGzDecoder::new(bytes).read_to_end(&mut unpacked);
+    String::from_utf8_lossy(bytes).contains(word) || String::from_utf8_lossy(&unpacked).contains(word)
 }
 
 /// A PDF with these pages, each of a few lines of text.

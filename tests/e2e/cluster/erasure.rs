@@ -1,7 +1,7 @@
 //! An erased person's words are in no file of any node, and in no new backup.
 //!
-//! Nothing that holds a person's words is compressed: records are JSON, and homes are plain tar archives, also in backups. Secrets
-//! and the parameters of long calls are encrypted. The search of the test proves this by finding each word first.
+//! Only the log's snapshot is compressed, and the search unpacks it. Records are JSON, and homes are plain tar archives, also in backups.
+//! Secrets and the parameters of long calls are encrypted. The search of the test proves this by finding each word first.
 
 use std::path::PathBuf;
 

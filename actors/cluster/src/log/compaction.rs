@@ -1,6 +1,6 @@
 //! When this node replaces its log by a snapshot.
 //!
-//! A snapshot writes the whole state. So the log must have grown by half of the last snapshot's size, which limits what snapshots write
+//! A snapshot reads the whole state. So the log must have grown by half of the last snapshot's state, which limits what snapshots read
 //! to twice what the log writes. A compaction on request removes all entries, because they hold deleted data.
 
 use std::time::Duration;

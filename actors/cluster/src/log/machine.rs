@@ -249,6 +249,11 @@ impl Machine {
         self.shared.lock().digests.latest()
     }
 
+    /// The format that all members can read. Blocks while entries are applied.
+    fn format(&self) -> ClusterFormat {
+        self.inner.lock().format
+    }
+
     /// Compares the digest of another node.
     pub(super) fn compare(&self, theirs: Digest) -> Comparison {
         self.shared.lock().digests.compare(theirs)
@@ -259,7 +264,7 @@ impl Machine {
         let machine = self.clone();
         let copied = tokio::task::spawn_blocking(move || {
             let (meta, state) = machine.behold();
-            let file = machine.snapshots.copy(&meta, state?)?;
+            let file = machine.snapshots.copy(&meta, state?, machine.format())?;
             Ok((meta, file))
         });
         copied.await?
@@ -325,20 +330,22 @@ impl Machine {
         self.install(&meta, file).await
     }
 
-    async fn install(&self, meta: &SnapshotMeta, file: SnapshotFile) -> Result<(), MachineError> {
+    async fn install(&self, meta: &SnapshotMeta, mut file: SnapshotFile) -> Result<(), MachineError> {
         let position = wire::encode(&meta.last_log_id)?;
         let state = self.state.clone();
-        let chunks = file.clone();
-        let installation = tokio::task::spawn_blocking(move || {
+        let read = tokio::task::spawn_blocking(move || {
             let mut installation = state.install()?;
-            let mut reader = chunks.chunks()?;
-            while let Some(chunk) = reader.next_chunk().map_err(|error| chunks.at(error))? {
+            let mut reader = file.chunks()?;
+            file.state_bytes = 0;
+            while let Some(chunk) = reader.next_chunk().map_err(|error| file.at(error))? {
                 installation.take(&chunk)?;
+                file.state_bytes += chunk.len() as u64;
             }
-            Ok::<_, MachineError>(installation)
+            Ok::<_, MachineError>((installation, file))
         });
+        let (installation, file) = read.await??;
         let index = LogIndex(number(meta.last_log_id.as_ref()));
-        installation.await??.finish(index, position).await?;
+        installation.finish(index, position).await?;
         let machine = self.clone();
         let meta = meta.clone();
         let adopted = tokio::task::spawn_blocking(move || {

@@ -5,14 +5,20 @@
 //!
 //! Except while one is installed: as soon as openraft knows of it, the entries that it stands for may be gone from the log.
 //! So it is first kept durably, as `cluster/log/installing`, and what a kill has interrupted is done at the next start.
+//!
+//! The file is an [image](super::image). Since format 4 it is compressed with gzip, because it repeats the whole store on the disk.
 
 use std::fs::{self, File, OpenOptions};
-use std::io::{BufReader, BufWriter, Write};
+use std::io::{BufRead, BufReader, BufWriter, Read, Write};
 use std::os::unix::fs::{FileExt, OpenOptionsExt};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+use flate2::Compression;
+use flate2::bufread::MultiGzDecoder;
+use flate2::write::GzEncoder;
 use parking_lot::Mutex;
+use troupe_protocol::cluster::ClusterFormat;
 use troupe_protocol::wire;
 use troupe_store::replicated::ReplicatedSnapshot;
 use troupe_store::{StoreError, files};
@@ -23,12 +29,15 @@ use super::raft::{LogId, Snapshot, SnapshotMeta};
 const FOLDER: [&str; 2] = ["cluster", "log"];
 const CURRENT: &str = "snapshot";
 const INSTALLING: &str = "installing";
+const GZIP_MAGIC: [u8; 2] = [0x1f, 0x8b];
 
 /// A snapshot's content. The file stays readable when another takes its place.
 #[derive(Debug, Clone)]
 pub struct SnapshotFile {
     file: Arc<File>,
     path: Arc<Path>,
+    /// The size of its chunks before compression; 0 until they were written or read.
+    pub(super) state_bytes: u64,
 }
 
 /// Why there is no snapshot.
@@ -99,13 +108,10 @@ impl Snapshots {
         })
     }
 
-    /// The size of the current snapshot; 0 without one.
+    /// The size of the state in the current snapshot; 0 without one.
     pub(super) fn current_bytes(&self) -> u64 {
         let current = self.current.lock();
-        let size = current
-            .as_ref()
-            .and_then(|(_, snapshot)| snapshot.file.metadata().ok());
-        size.map_or(0, |size| size.len())
+        current.as_ref().map_or(0, |(_, file)| file.state_bytes)
     }
 
     /// Writes a snapshot of the state and makes it the current one. Blocks.
@@ -113,8 +119,9 @@ impl Snapshots {
         &self,
         meta: SnapshotMeta,
         state: ReplicatedSnapshot,
+        format: ClusterFormat,
     ) -> Result<Snapshot, SnapshotError> {
-        let unfinished = self.copy(&meta, state)?;
+        let unfinished = self.copy(&meta, state, format)?;
         self.adopt(meta, unfinished)
     }
 
@@ -123,10 +130,11 @@ impl Snapshots {
         &self,
         meta: &SnapshotMeta,
         state: ReplicatedSnapshot,
+        format: ClusterFormat,
     ) -> Result<SnapshotFile, SnapshotError> {
         let file = self.begin()?;
-        match write(&file, meta, state) {
-            Ok(()) => Ok(file),
+        match file.write(meta, state, format) {
+            Ok(state_bytes) => Ok(SnapshotFile { state_bytes, ..file }),
             Err(error) => {
                 file.discard();
                 Err(error)
@@ -149,6 +157,7 @@ impl Snapshots {
         Ok(SnapshotFile {
             file: Arc::new(file),
             path: path.into(),
+            state_bytes: 0,
         })
     }
 
@@ -214,8 +223,8 @@ impl Snapshots {
         moved.map_err(|error| at(&file.path, error.into()))?;
         files::sync_folder(&self.folder)?;
         Ok(SnapshotFile {
-            file: Arc::clone(&file.file),
             path: path.into(),
+            ..file.clone()
         })
     }
 
@@ -249,13 +258,54 @@ impl SnapshotFile {
     }
 
     /// Its chunks, from the first. Blocks while they are read.
-    pub(super) fn chunks(&self) -> Result<ImageReader<impl std::io::Read + use<>>, SnapshotError> {
-        let failed = |error| at(&self.path, error);
-        let reader = BufReader::new(Positioned {
+    pub(super) fn chunks(&self) -> Result<ImageReader<Box<dyn Read>>, SnapshotError> {
+        let mut reader = BufReader::new(Positioned {
             file: Arc::clone(&self.file),
             offset: 0,
         });
-        ImageReader::begin(reader).map_err(failed)
+        let start = reader.fill_buf().map_err(|error| self.at(error.into()))?;
+        let image: Box<dyn Read> = match start.starts_with(&GZIP_MAGIC) {
+            true => Box::new(MultiGzDecoder::new(reader)),
+            false => Box::new(reader),
+        };
+        ImageReader::begin(image).map_err(|error| self.at(error))
+    }
+
+    /// Fills an empty file so that all members of a cluster with this format can read it. Returns the size of the state.
+    fn write(
+        &self,
+        meta: &SnapshotMeta,
+        state: ReplicatedSnapshot,
+        format: ClusterFormat,
+    ) -> Result<u64, SnapshotError> {
+        if format < ClusterFormat::V4 {
+            return self.write_image(&mut BufWriter::new(self.file.as_ref()), meta, state);
+        }
+        let mut compressed = GzEncoder::new(self.file.as_ref(), Compression::fast());
+        let state_bytes = self.write_image(&mut compressed, meta, state)?;
+        compressed.finish().map_err(|error| self.at(error.into()))?;
+        Ok(state_bytes)
+    }
+
+    fn write_image(
+        &self,
+        out: &mut dyn Write,
+        meta: &SnapshotMeta,
+        mut state: ReplicatedSnapshot,
+    ) -> Result<u64, SnapshotError> {
+        let failed = |error| self.at(error);
+        let header = wire::encode(meta).map_err(|error| SnapshotError::Header {
+            path: self.path.to_path_buf(),
+            error,
+        })?;
+        let mut writer = ImageWriter::begin(out, &header).map_err(failed)?;
+        let mut state_bytes = 0;
+        while let Some(chunk) = state.next_chunk()? {
+            writer.chunk(&chunk).map_err(failed)?;
+            state_bytes += chunk.len() as u64;
+        }
+        writer.finish().map_err(failed)?;
+        Ok(state_bytes)
     }
 
     pub(super) fn at(&self, error: ImageError) -> SnapshotError {
@@ -274,30 +324,12 @@ struct Positioned {
     offset: u64,
 }
 
-impl std::io::Read for Positioned {
+impl Read for Positioned {
     fn read(&mut self, bytes: &mut [u8]) -> std::io::Result<usize> {
         let read = self.file.read_at(bytes, self.offset)?;
         self.offset += read as u64;
         Ok(read)
     }
-}
-
-fn write(
-    unfinished: &SnapshotFile,
-    meta: &SnapshotMeta,
-    mut state: ReplicatedSnapshot,
-) -> Result<(), SnapshotError> {
-    let failed = |error| at(&unfinished.path, error);
-    let header = wire::encode(meta).map_err(|error| SnapshotError::Header {
-        path: unfinished.path.to_path_buf(),
-        error,
-    })?;
-    let mut writer = ImageWriter::begin(BufWriter::new(unfinished.file.as_ref()), &header).map_err(failed)?;
-    while let Some(chunk) = state.next_chunk()? {
-        writer.chunk(&chunk).map_err(failed)?;
-    }
-    writer.finish().map_err(failed)?;
-    Ok(())
 }
 
 fn at(path: &Path, error: ImageError) -> SnapshotError {
@@ -309,15 +341,18 @@ fn at(path: &Path, error: ImageError) -> SnapshotError {
 
 fn read_meta(path: &Path) -> Result<(SnapshotMeta, SnapshotFile), SnapshotError> {
     let file = File::open(path).map_err(|error| at(path, error.into()))?;
-    let file = SnapshotFile {
+    let mut file = SnapshotFile {
         file: Arc::new(file),
         path: path.into(),
+        state_bytes: 0,
     };
-    let reader = file.chunks()?;
+    let mut reader = file.chunks()?;
     let meta = wire::decode(reader.header()).map_err(|error| SnapshotError::Header {
         path: path.to_owned(),
         error,
     })?;
-    reader.verify().map_err(|error| at(path, error))?;
+    while let Some(chunk) = reader.next_chunk().map_err(|error| at(path, error))? {
+        file.state_bytes += chunk.len() as u64;
+    }
     Ok((meta, file))
 }

@@ -98,9 +98,9 @@ impl Builder {
                 None => self.machine.behold(),
             };
             self.meta = meta.clone();
-            let snapshots = self.machine.snapshots.clone();
-            let built = tokio::task::spawn_blocking(move || snapshots.build(meta, state?)).await?;
-            match built {
+            let machine = self.machine.clone();
+            let build = move || machine.snapshots.build(meta, state?, machine.format());
+            match tokio::task::spawn_blocking(build).await? {
                 Err(SnapshotError::Store(StoreError::Overtaken { reason })) => {
                     tracing::warn!(reason, "recreating the log's snapshot");
                     tokio::time::sleep(BUILD_AGAIN_AFTER).await;

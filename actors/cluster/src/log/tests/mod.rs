@@ -15,6 +15,7 @@ mod pinned;
 #[cfg(target_os = "linux")]
 mod power;
 mod restored;
+mod snapshots;
 mod stand;
 mod stored_format;
 mod world;

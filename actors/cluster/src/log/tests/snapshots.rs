@@ -1,0 +1,51 @@
+//! The file of a snapshot.
+
+use troupe_protocol::cluster::ClusterFormat;
+use troupe_store::replicated::LogIndex;
+use troupe_store::{RecordBatch, Store};
+
+use super::super::image::ImageReader;
+use super::super::raft::SnapshotMeta;
+use super::super::snapshot::Snapshots;
+
+#[test]
+fn a_snapshot_is_compressed_once_all_members_can_read_that() {
+    let folder = tempfile::tempdir().unwrap();
+    let store = Store::open(folder.path()).unwrap();
+    let (tree, state) = (store.replicated::<String>("notes", 1), store.replicated_state());
+    let mut batch = RecordBatch::default();
+    for number in 0..100 {
+        let note = format!("note {number}, ").repeat(50);
+        tree.put_into(&mut batch, &number.to_string(), &note).unwrap();
+    }
+    state.apply(b"1", vec![(LogIndex(1), batch)]).unwrap();
+    let records = state.snapshot().unwrap().next_chunk().unwrap().unwrap();
+
+    let path = folder.path().join("cluster/log/snapshot");
+    let open = || Snapshots::open(folder.path(), None).unwrap();
+    let file_of = |format| {
+        let snapshots = open();
+        let built = snapshots.build(SnapshotMeta::default(), state.snapshot().unwrap(), format);
+        built.unwrap();
+        for snapshots in [snapshots, open()] {
+            let mut chunks = snapshots.current().unwrap().snapshot.chunks().unwrap();
+            assert_eq!(chunks.next_chunk().unwrap().unwrap(), records);
+            assert_eq!(snapshots.current_bytes(), records.len() as u64);
+        }
+        std::fs::read(&path).unwrap()
+    };
+    let (plain, compressed) = (file_of(ClusterFormat::V3), file_of(ClusterFormat::V4));
+    ImageReader::begin(plain.as_slice()).unwrap().verify().unwrap();
+    assert!(compressed.len() < plain.len() / 4, "{} bytes", compressed.len());
+
+    let mut changed = compressed.clone();
+    changed[compressed.len() / 2] ^= 1;
+    let (cut, extended) = (
+        &compressed[..compressed.len() - 1],
+        [&compressed[..], b"\0"].concat(),
+    );
+    for damaged in [&changed[..], cut, &extended[..]] {
+        std::fs::write(&path, damaged).unwrap();
+        assert!(open().current().is_none());
+    }
+}
