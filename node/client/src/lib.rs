@@ -6,7 +6,7 @@
 //! # Layout
 //! - [`servers`], [`access`], [`cluster`], [`assistant`], [`mcp_clients`]: the commands, one file per family
 //! - `target`: the flags that select a node; `header_option`: `--header`; [`client`]: finds the node and its key, and sends requests
-//! - [`error`]: error messages and exit codes; [`output`]: tables and text for people, JSON for programs
+//! - [`error`]: error messages and exit codes; [`output`]: tables and text for people, JSON for programs; `prompt`: questions
 //! - [`unknown_names`], `tool_details`: warnings about names and arguments that match nothing; `tool_name`: the spellings of a tool
 //! - `running_calls`, `tool_result`: what `troupe call` and `troupe tool call` share
 //! - [`program`], [`text_file`]: for commands that edit configuration files of other programs
@@ -20,6 +20,7 @@ mod header_option;
 pub mod mcp_clients;
 pub mod output;
 pub mod program;
+mod prompt;
 mod readers;
 mod running_calls;
 pub mod servers;

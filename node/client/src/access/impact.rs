@@ -7,9 +7,9 @@ use troupe_protocol::{
 };
 
 use crate::client::Client;
-use crate::cluster::node::{ask_yes, has_terminal};
 use crate::error::CliError;
 use crate::output::Output;
+use crate::prompt::{ask_yes, has_terminal};
 
 /// The node's answer to a change that is not made yet.
 pub struct Preview {

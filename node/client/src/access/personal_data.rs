@@ -10,9 +10,9 @@ use troupe_protocol::access::ErasedUser;
 use troupe_protocol::text::counted;
 
 use crate::client::Client;
-use crate::cluster::node::{ask_yes, has_terminal};
 use crate::error::CliError;
 use crate::output::Output;
+use crate::prompt::{ask_yes, has_terminal};
 
 const ERASED_WITHIN: Duration = Duration::from_secs(3_600);
 /// What an erasure does not reach.

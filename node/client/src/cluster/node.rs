@@ -1,11 +1,6 @@
 //! `troupe node …`: the members of the cluster.
 
-use std::{
-    fmt::Write as _,
-    io::{self, IsTerminal, Write as _},
-    process::ExitCode,
-    time::Duration,
-};
+use std::{fmt::Write as _, process::ExitCode, time::Duration};
 
 use clap::{Args, Subcommand};
 use serde_json::{Value, json};
@@ -22,6 +17,7 @@ use super::node_leave::{self, LeaveArgs};
 use crate::client::Client;
 use crate::error::CliError;
 use crate::output::{Output, Table, or_dash};
+use crate::prompt::{ask_yes, has_terminal};
 use crate::running_calls;
 
 /// Timeout for the shutdown of a node with default settings, with a margin.
@@ -155,11 +151,11 @@ pub async fn run(client: &Client, command: NodeCommand, output: Output) -> Resul
             if let Some(warning) = servers_warning(&member) {
                 output.note(&warning);
             }
-            if !yes && has_terminal() && !is_confirmed(&member.name)? {
-                return Err(CliError::Failed(format!(
-                    "node {} was not removed, because the removal was not confirmed",
+            if !yes && has_terminal() {
+                ask_yes(&format!(
+                    "Remove {} permanently? It can rejoin only with an empty data folder.",
                     member.name
-                )));
+                ))?;
             }
             if let Some(warning) = removal_warning(&member, yes || has_terminal()) {
                 output.note(&warning);
@@ -238,23 +234,6 @@ async fn keeps_first_key(client: &Client, node: &str) -> bool {
     names.contains(&"admin") && !names.contains(&format!("admin@{node}").as_str())
 }
 
-/// Whether a person can answer a prompt. Scripts need no confirmation.
-pub(crate) fn has_terminal() -> bool {
-    io::stdin().is_terminal() && io::stderr().is_terminal()
-}
-
-/// Asks a person at a terminal, and fails unless the answer is yes.
-pub(crate) fn ask_yes(question: &str) -> Result<(), CliError> {
-    eprint!("{question} [y/N] ");
-    let mut answer = String::new();
-    // An answer that cannot be read is no.
-    let _ = io::stdin().read_line(&mut answer);
-    match answer.trim().to_lowercase().as_str() {
-        "y" | "yes" => Ok(()),
-        _ => Err(CliError::Failed("nothing was changed".to_owned())),
-    }
-}
-
 /// A warning about what the removal of a node deletes, or that it was not confirmed.
 fn removal_warning(member: &Member, is_confirmed: bool) -> Option<String> {
     let name = &member.name;
@@ -293,21 +272,6 @@ async fn drain(client: &Client, node: &str, name: &str) -> Result<Value, CliErro
     client
         .post_within(&path, &json!({ "confirm": name }), DRAIN_WITHIN)
         .await
-}
-
-fn is_confirmed(name: &str) -> Result<bool, CliError> {
-    let asked = write!(
-        io::stderr(),
-        "Remove {name} permanently? It can rejoin only with an empty data folder. [y/N] "
-    );
-    let mut answer = String::new();
-    let answered = asked.and_then(|()| io::stdin().read_line(&mut answer));
-    answered.map_err(|error| {
-        CliError::Failed(format!(
-            "cannot ask for confirmation: {error}. To confirm the removal, add --yes"
-        ))
-    })?;
-    Ok(matches!(answer.trim().to_lowercase().as_str(), "y" | "yes"))
 }
 
 /// How to use a join string of this node.
