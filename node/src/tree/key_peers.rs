@@ -13,7 +13,7 @@ use troupe_protocol::id::NodeId;
 use troupe_runtime::Deadline;
 use troupe_secrets::vault::{KeyPeers, VaultKey};
 
-/// Question and answer are the texts of [`VaultKey::exchange`]. Only members have links, but whoever has the authority's key can
+/// Question and answer are the texts of [`VaultKey::exchange`]. Only members have links, but a holder of the authority's key can
 /// pose as one: members renew their own certificates, so no node knows which one another has.
 const TOPIC: ObserveTopic = ObserveTopic::new("vault_keys");
 const ANSWERED_WITHIN: Duration = Duration::from_secs(5);

@@ -109,7 +109,7 @@ async fn a_removed_node_decrypts_no_secret_that_is_set_after_a_rotation() {
         cluster.kill(node).await;
     }
 
-    // Another cluster stands for whoever has the removed node's files and gets later records.
+    // Another cluster stands for an attacker with the removed node's files and later records.
     let other = Node::start().await;
     let restore = async |backup: &Path, key: &Path| {
         other

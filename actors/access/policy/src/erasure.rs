@@ -57,6 +57,12 @@ pub struct HeldName {
     pub until: Option<Timestamp>,
 }
 
+impl HeldName {
+    fn applies(&self, name: &str, at: Timestamp) -> bool {
+        self.name == name && self.since <= at && self.until.is_none_or(|until| at < until)
+    }
+}
+
 /// A user had a name at a time.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Sighting {
@@ -103,8 +109,7 @@ impl Erasure {
 
     /// Whether a name meant this person at that time.
     pub fn had_name(&self, name: &str, at: Timestamp) -> bool {
-        let applies = |held: &HeldName| held.since <= at && held.until.is_none_or(|until| at < until);
-        self.names.iter().any(|held| held.name == name && applies(held))
+        self.names.iter().any(|held| held.applies(name, at))
     }
 
     /// Notes the person's names, from the sightings of all users in the order of time.
@@ -125,7 +130,7 @@ impl Erasure {
     /// From this time on, a name no longer means this person.
     pub fn end_name(&mut self, name: &str, at: Timestamp) {
         for held in &mut self.names {
-            if held.name == name && held.since <= at && held.until.is_none_or(|until| at < until) {
+            if held.applies(name, at) {
                 held.until = Some(at);
             }
         }

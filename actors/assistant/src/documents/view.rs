@@ -1,5 +1,5 @@
 //! An immutable snapshot of all documents for readers, and the rules for who may see which. Each check reads the current
-//! access policy, so that nobody keeps the rights of a group after leaving it.
+//! access policy, so that a user loses the rights of a group on leaving it.
 
 use std::borrow::Cow;
 use std::collections::{BTreeMap, HashMap, HashSet};

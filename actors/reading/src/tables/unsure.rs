@@ -1,5 +1,5 @@
 //! What the reader of a page could not decide about a table. The doubt stands in the text, as a paragraph directly before the table, so
-//! that it reaches whoever reads the table.
+//! that it reaches every reader of the table.
 
 /// A doubt about a table.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

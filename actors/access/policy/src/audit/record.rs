@@ -9,7 +9,7 @@ use ulid::Ulid;
 /// A record has the IDs from its own on, one for each entry.
 pub(super) const RECORD_ENTRIES_MAX: usize = 1_000;
 const DIGEST_BYTES: usize = 32;
-/// Shown with each entry whose texts the chain no longer protects, so that nobody can alter them unnoticed.
+/// Shown with each entry whose texts the chain no longer protects, so that a change of them is noticed.
 const ERASED: &str = "texts changed by an erasure";
 
 /// Names a record with its content.
@@ -55,7 +55,7 @@ impl Entry {
 pub(super) enum Proof {
     /// The entry's own salt.
     Salt(String),
-    /// The digest of its former texts. Without their salt, nobody can test a guess of them.
+    /// The digest of its former texts. Without their salt, a guess of them cannot be tested.
     Erased(String),
 }
 

@@ -137,7 +137,7 @@ struct LiveTree {
 }
 
 impl LiveTree {
-    /// Comes after the write, so that whoever takes the note reads the new record.
+    /// Comes after the write, so that the reader of the note finds the new record.
     fn note(&self, keys: Vec<Vec<u8>>) {
         let mut noting = self.shared.noted.lock();
         let Some(noted) = noting.as_mut() else { return };
