@@ -202,3 +202,43 @@ async fn backups_from_before_and_after_a_rotation_restore_and_do_not_undo_it() {
     other.cli(&with_key(utf8(&keys))).await.ok();
     assert_decrypts(&other).await;
 }
+
+#[tokio::test]
+async fn a_node_without_the_current_key_warns_and_gets_it_from_a_backup() {
+    let folder = tempfile::tempdir().expect("a temporary folder");
+    let [used, before, after, keys] =
+        ["used", "before", "after", "keys"].map(|name| folder.path().join(name));
+    let mut node = Node::start().await;
+    set(&node, "old", "old-value").await;
+    set(&node, "new", "new-value").await;
+    add_keeper(&node, &used, "${secret:old} ${secret:new}").await;
+    node.cli(&["backup", utf8(&before)]).await.ok();
+    node.cli(&["secret", "rotate-key"]).await.ok();
+    node.cli(&["backup", utf8(&after)]).await.ok();
+    node.kill().await;
+    std::fs::copy(node.data().join("vault.keys"), &keys).expect("a copy");
+    std::fs::remove_file(node.data().join("vault.keys")).expect("the file is there");
+    node.start_again().await;
+    let warns = async || {
+        let status = node.api.get("/api/v1/status").await.ok();
+        status["warnings"].to_string().contains("secrets_key_absent")
+    };
+    assert!(warns().await);
+
+    let refused = node
+        .cli(&["restore", utf8(&before), "--replace-everything"])
+        .await
+        .failed();
+    assert!(refused.contains("has not received the current key"), "{refused}");
+    node.cli(&[
+        "restore",
+        utf8(&after),
+        "--replace-everything",
+        "--key-file",
+        utf8(&keys),
+    ])
+    .await
+    .ok();
+    assert!(!warns().await);
+    assert_decrypts(&node).await;
+}

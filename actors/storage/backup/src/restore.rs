@@ -107,7 +107,8 @@ impl Backups {
         let (store, file) = (self.store.clone(), request.backup);
         let is_given = request.given_key.is_some();
         let mut keys = Vec::from_iter(request.given_key);
-        keys.push(self.vault.backup_key()?);
+        // The backup may be what gives this node the current key.
+        keys.extend(self.vault.backup_key().ok());
         keys.extend(request.own_keys);
         let examined = in_background(move || {
             let mut backup = open(file, &keys)?;
@@ -213,7 +214,11 @@ impl Backups {
         is_given: bool,
         keys: Vec<BackupKey>,
     ) -> Result<(Examined, SecretsRestore), BackupError> {
-        if is_own && let Some(secrets) = self.vault.own_secrets(examined.census.vault.as_ref())? {
+        let lacks_key = self.vault.lacks_key();
+        if is_own
+            && !lacks_key
+            && let Some(secrets) = self.vault.own_secrets(examined.census.vault.as_ref())?
+        {
             return Ok((examined, secrets));
         }
         if examined.census.vault.is_none() {
@@ -230,6 +235,9 @@ impl Backups {
         let (examined, key) = opened.await?;
         if is_given && key.is_none() {
             return Err(BackupError::KeyWrong);
+        }
+        if lacks_key {
+            self.vault.recover_key(key.as_ref().filter(|_| is_own)).await?;
         }
         let secrets = key.map_or(SecretsRestore::LeftOut, |key| {
             SecretsRestore::Resealed(self.vault.resealer(key))

@@ -278,6 +278,22 @@ impl VaultHandle {
         }))
     }
 
+    /// Whether the key was rotated, and this node has not received the new one.
+    pub fn lacks_key(&self) -> bool {
+        matches!(self.key().current(), Err(VaultError::KeyAbsent))
+    }
+
+    /// Takes the keys from a backup of this cluster, if there are any.
+    ///
+    /// # Errors
+    /// When this node still lacks the current key.
+    pub async fn recover_key(&self, keys: Option<&Keys>) -> Result<(), VaultError> {
+        if let Some(keys) = keys {
+            self.key().exchange(&keys.to_text()).await?;
+        }
+        self.key().current().map(drop)
+    }
+
     /// Opens this cluster's backups, also those from before a rotation.
     ///
     /// # Errors

@@ -111,8 +111,8 @@ pub enum VaultError {
     KeyContended,
     /// The key was rotated without this node.
     #[error(
-        "this node has not received the current key of the secrets; start a node that has the key, or copy \
-         vault.keys from its data folder and restart this node"
+        "this node has not received the current key of the secrets; start a node that has the key, copy \
+         vault.keys from its data folder and restart this node, or restore a later backup with its passphrase"
     )]
     KeyAbsent,
     #[error(

@@ -24,6 +24,7 @@ use troupe_protocol::{
     server::{Audience, Operation, ServerName, StatusCounts, name::BUILTIN_SERVER},
 };
 use troupe_runtime::warnings::{of_offline_servers, warnings};
+use troupe_secrets::vault::VaultError;
 use utoipa_axum::{router::OpenApiRouter, routes};
 
 use crate::capacity::{self, Usage};
@@ -136,6 +137,7 @@ pub fn own_warnings(state: &ApiState, reports: &[ActorReport]) -> Vec<Warning> {
     warnings.extend(DiskSpace::of(state.store.folder()).and_then(DiskSpace::warning));
     warnings.extend(capacity::usage(state).into_iter().filter_map(Usage::warning));
     warnings.extend(state.vault.sources().outages().filter_map(secret_source_warning));
+    warnings.extend(state.vault.lacks_key().then(absent_key_warning));
     warnings.extend(state.lasting_keys_warning());
     warnings.extend(setup::other_files_warning(state));
     warnings.extend(state.language_model.warnings());
@@ -322,6 +324,15 @@ fn backup_warning(last: &LastBackup) -> Option<Warning> {
         text: format!("the scheduled backup failed ({failure})"),
         subject: String::new(),
     })
+}
+
+fn absent_key_warning() -> Warning {
+    Warning {
+        code: "secrets_key_absent".to_owned(),
+        severity: Severity::Warning,
+        text: VaultError::KeyAbsent.to_string(),
+        subject: String::new(),
+    }
 }
 
 fn secret_source_warning((name, outage): (&str, Option<String>)) -> Option<Warning> {
