@@ -160,6 +160,8 @@ impl DocumentsHandle {
         let same = view.present().map(|entry| &entry.record).find(|known| {
             known.file == new.file
                 && !known.is_produced()
+                // A sync may replace or remove a document with a path.
+                && (known.version.is_none() || (known.name == new.name && new.passing_until.is_none()))
                 && known.collection == new.collection
                 && known.giver.is(principal)
                 && known.media_type.split(CHARSET).next() == new.media_type.split(CHARSET).next()
