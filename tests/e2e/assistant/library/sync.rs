@@ -318,4 +318,31 @@ async fn add_takes_folders_and_replaces_only_on_request() {
     let shown = node.cli(&["document", "show", "2026/plan.txt"]).await.ok();
     assert!(shown.contains("amber"), "{shown}");
     assert_eq!(documents(&node.api, "personal").await.len(), 3);
+
+    // A single file replaces the document with its path, and none that has only its name.
+    write(&folder, "2025/plan.txt", sentence(1, "amber"));
+    add(&folder.join("2025/plan.txt"), &["--replace"]).await.ok();
+    let found = search(&node.api, &word(1)).await;
+    assert!(found.contains("amber") && !found.contains("green"), "{found}");
+    write(&node.scratch(), "plan.txt", sentence(3, "green"));
+    let refused = add(&node.scratch().join("plan.txt"), &["--replace"])
+        .await
+        .failed();
+    assert!(refused.contains("add or sync its folder"), "{refused}");
+    assert_eq!(documents(&node.api, "personal").await.len(), 3);
+}
+
+#[tokio::test]
+async fn an_added_copy_of_a_synced_file_outlasts_that_file() {
+    let node = Node::start().await;
+    let (folder, copy) = (node.scratch().join("depot"), node.scratch().join("signed.txt"));
+    for (number, path) in ["draft.txt", "a.txt", "b.txt"].into_iter().enumerate() {
+        write(&folder, path, sentence(number, "green"));
+    }
+    sync(&node, &folder, &[]).await.ok();
+    fs::rename(folder.join("draft.txt"), &copy).unwrap();
+    let add = ["document", "add", copy.to_str().unwrap(), "--collection", "depot"];
+    node.cli(&add).await.ok();
+    assert!(sync(&node, &folder, &[]).await.ok().contains("removed draft.txt"));
+    assert!(search(&node.api, &word(0)).await.contains(&sentence(0, "green")));
 }

@@ -132,9 +132,14 @@ fn files_of(
     for given in &args.files {
         if !given.is_dir() {
             // With a new path, the next sync of the collection would remove the file.
-            let path = Some(name_of(given));
-            let is_version = args.replace && known.iter().any(|document| document.path == path);
-            files.push((given.clone(), path.filter(|_| is_version)));
+            let path = match args.replace {
+                true => replaced_path(given, known),
+                false => Ok(None),
+            };
+            match path {
+                Ok(path) => files.push((given.clone(), path)),
+                Err(reason) => failures.push((given.clone(), reason)),
+            }
             continue;
         }
         for (path, file) in read_folder(given, failures, output).files {
@@ -151,6 +156,27 @@ fn files_of(
         }
     }
     files
+}
+
+/// The path of the document that a single file replaces: the longest with which the file's own path ends.
+fn replaced_path(file: &Path, known: &[Document]) -> Result<Option<String>, String> {
+    let absolute = std::path::absolute(file).unwrap_or_else(|_| file.to_owned());
+    let own = PathBuf::from(composed(&absolute.to_string_lossy()));
+    let paths = || known.iter().filter_map(|document| document.path.as_deref());
+    if let Some(path) = paths()
+        .filter(|path| own.ends_with(path))
+        .max_by_key(|path| path.len())
+    {
+        return Ok(Some(path.to_owned()));
+    }
+    let name = name_of(file);
+    let has_namesake = known.iter().any(|document| composed(label(document)) == name);
+    match paths().find(|path| Path::new(path).ends_with(&name)) {
+        Some(path) if !has_namesake => Err(format!(
+            "the document of this name has the path {path}; to replace it, add or sync its folder"
+        )),
+        _ => Ok(None),
+    }
 }
 
 /// Lists a folder, and reports what it leaves out.

@@ -133,9 +133,11 @@ impl Mirror<'_> {
             sleep(POLL_EVERY).await;
             let now = Folder::read(&self.args.folder)?;
             let is_at_rest = now == *folder;
-            let is_shrinking = folder.files.keys().any(|path| !now.files.contains_key(path));
+            // A folder that is being emptied or refilled lacks files of the last sync, and its paths change.
+            let is_lacking = self.hashed.keys().any(|path| !now.files.contains_key(path));
+            let is_incomplete = is_lacking && folder.files.keys().ne(now.files.keys());
             *folder = now;
-            if (is_due && is_at_rest) || (Instant::now() >= until && !is_shrinking) {
+            if (is_due && is_at_rest) || (Instant::now() >= until && !is_incomplete) {
                 return Ok(());
             }
             is_due |= !is_at_rest;
