@@ -33,13 +33,9 @@ impl Client {
         }
     }
 
-    pub fn profile(&self) -> Profile {
-        self.to.profile()
-    }
-
     pub async fn call(&self, bed: &Bed, server: &str, tool: &str) -> String {
         let on_behalf_of = OnBehalfOf {
-            profile: self.profile(),
+            profile: self.to.profile(),
             owner: Owner::Identity("key"),
             session: Some(&self.session),
         };

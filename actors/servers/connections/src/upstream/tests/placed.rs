@@ -469,27 +469,23 @@ async fn a_client_on_another_node_gets_questions_and_log_messages_during_paralle
 async fn a_request_of_troupe_itself_from_another_node_is_no_second_caller() {
     let nodes = Nodes::new(2, 2).await;
     let server = nodes.register_at(0, LEGACY);
-    let (bed, ann) = (&nodes.beds[0], Client::new("ann"));
-    let own = async {
-        let upstreams = &nodes.beds[1].upstreams;
-        let principal = Principal::anonymous();
-        let on_behalf_of = OnBehalfOf {
-            profile: ann.profile(),
-            ..OnBehalfOf::principal(&principal)
-        };
-        let upstream = upstreams.get_for(&name(&server), &on_behalf_of, soon()).await;
-        let params = raw(serde_json::json!({ "name": "hang", "arguments": {} }));
-        let options = CallOptions::own(soon());
-        upstream
-            .unwrap()
-            .request(method::TOOLS_CALL, params, options)
-            .await
+    let call = async |bed: &Bed, tool: &str, options| {
+        let upstream = bed.upstreams.get(&name(&server), soon()).await.unwrap();
+        let params = raw(serde_json::json!({ "name": tool, "arguments": {} }));
+        upstream.request(method::TOOLS_CALL, params, options).await
     };
+    let own = call(&nodes.beds[1], "hang", CallOptions::own(soon()));
     let beside = async {
-        bed.logged(r#""name":"hang""#).await;
-        ann.call(bed, &server, "log").await;
+        nodes.beds[0].logged(r#""name":"hang""#).await;
+        let (notifications, received) = mpsc::channel(16);
+        let options = CallOptions {
+            caller: Some(CallerId::of_session("ann")),
+            progress: Some(notifications),
+            ..CallOptions::own(soon())
+        };
+        call(&nodes.beds[0], "log", options).await.unwrap();
         assert_eq!(starts(&nodes.log()), 1, "both requests are at one process");
-        assert_eq!(ann.notified().await, 3);
+        assert_eq!(received.len(), 3, "the only caller gets the log messages");
     };
     tokio::select! {
         () = beside => {}
