@@ -24,6 +24,7 @@
 
 pub mod acting;
 pub mod actor;
+mod boxed;
 pub mod dead_letters;
 pub mod deadline;
 pub mod metrics;
@@ -42,6 +43,7 @@ pub use actor::supervisor::{
 };
 pub use actor::system::{Root, System, SystemConfig};
 pub use actor::{Actor, ActorError, Message, NoMessage, context, directory, mailbox, supervisor, system};
+pub use boxed::boxed;
 pub use deadline::Deadline;
 pub use opaque::OpaqueArc;
 pub use timers::Timers;

@@ -127,9 +127,9 @@ pub fn with_meta(params: Option<&RawValue>, meta: &ObjectEdits<'_>) -> String {
     out
 }
 
-/// Whether the parameters may contain `_meta`. Names with escapes count as a possible match.
-pub fn may_have_meta(params: &str) -> bool {
-    params.contains("_meta") || params.contains("\\u")
+/// Whether the text may contain a member of this name, at any depth. Names with escapes count as a possible match.
+pub fn may_have(text: &str, name: &str) -> bool {
+    text.contains(name) || text.contains("\\u")
 }
 
 /// A response as one line; `member` is `result` or `error`, `value` and `id` are JSON texts.
@@ -252,7 +252,7 @@ fn push_with_meta(out: &mut String, params: &str, meta: Edits<'_>) {
         return out.push_str(params);
     }
     let is_meta = |place: &scan::MemberSpan| place.name_in(params).is_some_and(|name| name == "_meta");
-    let places = may_have_meta(params).then(|| scan::places(params).filter(is_meta));
+    let places = may_have(params, "_meta").then(|| scan::places(params).filter(is_meta));
     let mut copied = 0;
     // Each of them, because a server may read the first or the last.
     for place in places.into_iter().flatten() {

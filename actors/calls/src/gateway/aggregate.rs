@@ -14,6 +14,7 @@ use troupe_protocol::jsonrpc::string_of;
 use troupe_protocol::mcp::{Descriptor, Era, ListKind, method, names};
 use troupe_protocol::server::ServerName;
 use troupe_protocol::server::name::BUILTIN_SERVER;
+use troupe_runtime::boxed;
 
 use super::client_lists::ListClient;
 use super::exchange::NOTIFICATIONS_WAITING_MAX;
@@ -44,7 +45,7 @@ impl Gateway {
             method::PROMPTS_LIST => self.list_all(ListKind::Prompts, &request).await,
             method::TOOLS_CALL => self.call_exposed(request).await,
             method::PROMPTS_GET => self.get_exposed_prompt(request).await,
-            method::SKILLS_LIST => Box::pin(self.list_skills(None, &request)).await,
+            method::SKILLS_LIST => boxed(|| self.list_skills(None, &request)).await,
             method::RESOURCES_READ | method::SKILLS_GET => self.by_uri(request).await,
             method::COMPLETION_COMPLETE => self.by_reference(request).await,
             method::TASKS_GET | method::TASKS_RESULT | method::TASKS_UPDATE | method::TASKS_CANCEL => {
@@ -98,7 +99,7 @@ impl Gateway {
         };
         let (server, uri) = match self.resolve_uri(&exposed) {
             Some(found) => found,
-            None => Box::pin(self.resource_of_interface(&request.client.principal, &exposed))
+            None => boxed(|| self.resource_of_interface(&request.client.principal, &exposed))
                 .await
                 .ok_or_else(unknown)?,
         };
@@ -171,7 +172,7 @@ impl Gateway {
         let upstream = self.connect_for(server, &request).await?;
         let in_script = request.in_script.clone();
         if let Some(call) = &in_script {
-            Box::pin(self.admit_in_script(call, &upstream, &request)).await?;
+            boxed(|| self.admit_in_script(call, &upstream, &request)).await?;
         }
         let (client_era, method) = (request.client.era, request.method.clone());
         let may_begin = || tasks::may_tell_of_tasks(&method, &request.client, request.params.as_deref());
@@ -191,7 +192,7 @@ impl Gateway {
                 };
                 // Of no type of its own: types of futures in futures can be too deep for the compiler.
                 let exchange: BoxFuture<'_, _> =
-                    Box::pin(self.exchange_in_either_era(server, upstream, request, time_max, began));
+                    boxed(|| self.exchange_in_either_era(server, upstream, request, time_max, began));
                 tasks::exposed::telling(server, &to_client, from_server, exchange).await
             }
         };

@@ -24,6 +24,7 @@ use troupe_policy::{CallContext, CallSource};
 use troupe_protocol::jsonrpc::{RawMessage, RawReply, edit};
 use troupe_protocol::mcp::{Era, LogLevel, Profile, meta, method, wants_input};
 use troupe_protocol::server::ServerName;
+use troupe_runtime::boxed;
 
 use super::input::{self, INPUT_ROUNDS_MAX};
 use super::refusal::Refusal;
@@ -104,7 +105,7 @@ impl Gateway {
         began: Instant,
     ) -> Result<RawReply, Refusal> {
         if request.method == method::TOOLS_CALL && self.owns_schemas(server) {
-            Box::pin(self.read_texts(&upstream, &mut request.params)).await;
+            boxed(|| self.read_texts(&upstream, &mut request.params)).await;
         }
         let script = self.script_host(server, &request);
         let is_long = self.answers_early(server, &request);
@@ -124,7 +125,7 @@ impl Gateway {
             checked.await.map_err(Refusal::HeaderMismatch)?;
         }
         if method.starts_with("tasks/") {
-            Box::pin(self.learn_of_task(server, &client, params.as_deref())).await;
+            boxed(|| self.learn_of_task(server, &client, params.as_deref())).await;
         }
         let params = match upstream.is_of_account() {
             true => account_link::without_response(params),
@@ -215,17 +216,17 @@ impl Gateway {
     ) -> Result<RawReply, Refusal> {
         match (exchange.client.era, server_era, session) {
             (Era::Legacy, Era::Modern, Some(session)) => {
-                let of_task = self.task_of_modern(exchange, &session, params.as_deref());
-                if let Some(reply) = Box::pin(of_task).await {
+                let of_task = boxed(|| self.task_of_modern(exchange, &session, params.as_deref()));
+                if let Some(reply) = of_task.await {
                     return reply;
                 }
-                let reply = Box::pin(self.in_rounds(exchange, &session, params)).await?;
+                let reply = boxed(|| self.in_rounds(exchange, &session, params)).await?;
                 Ok(with_tasks_of_tools(exchange, reply))
             }
             (Era::Legacy, Era::Legacy, Some(session)) if exchange.profile.can_be_asked() => {
-                Box::pin(self.with_questions(exchange, &session, params)).await
+                boxed(|| self.with_questions(exchange, &session, params)).await
             }
-            (Era::Modern, Era::Legacy, _) => Box::pin(self.bridged(exchange, params)).await,
+            (Era::Modern, Era::Legacy, _) => boxed(|| self.bridged(exchange, params)).await,
             _ => self.plain(exchange, params).await,
         }
     }

@@ -65,7 +65,7 @@ use troupe_protocol::mcp::{ClientCapabilities, Era, ListKind, LogLevel, method, 
 use troupe_protocol::server::name::BUILTIN_SERVER;
 use troupe_protocol::server::{Audience, ServerName};
 use troupe_registry::{RegistryHandle, VirtualServersHandle};
-use troupe_runtime::{Deadline, OpaqueArc};
+use troupe_runtime::{Deadline, OpaqueArc, boxed};
 
 use crate::answer::Answer;
 use crate::endpoint::Endpoint;
@@ -202,15 +202,15 @@ impl Gateway {
         let takes_task = is_tool_call && tasks::takes_task(&request.client, request.params.as_deref());
         // Boxed: each is large, and who waits for this would have to have room for all of them at once.
         let about_long_call = match long_calls::named_in(&request) {
-            Some(id) => Box::pin(self.about_long_call(id, &request)).await.transpose(),
+            Some(id) => boxed(|| self.about_long_call(id, &request)).await.transpose(),
             None => None,
         };
         let answered = match (about_long_call, &endpoint) {
             (Some(answered), _) => answered,
-            _ if is_subscriber(&request) => Box::pin(self.answer_subscriber(&request)).await,
-            (_, Endpoint::Aggregate) => Box::pin(self.answer_for_all(request)).await,
-            (_, Endpoint::Server(server)) => Box::pin(self.pass_through(server, request)).await,
-            (_, Endpoint::Virtual(name)) => Box::pin(self.answer_for_virtual(name, request)).await,
+            _ if is_subscriber(&request) => boxed(|| self.answer_subscriber(&request)).await,
+            (_, Endpoint::Aggregate) => boxed(|| self.answer_for_all(request)).await,
+            (_, Endpoint::Server(server)) => boxed(|| self.pass_through(server, request)).await,
+            (_, Endpoint::Virtual(name)) => boxed(|| self.answer_for_virtual(name, request)).await,
         };
         match &answered {
             Ok(_) => self.count_served(&principal, &requested),

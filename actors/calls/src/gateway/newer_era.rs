@@ -12,6 +12,7 @@ use troupe_protocol::jsonrpc::edit::json_string;
 use troupe_protocol::jsonrpc::{ErrorObject, RawReply};
 use troupe_protocol::mcp::{Era, ProtocolVersion};
 use troupe_protocol::server::ServerName;
+use troupe_runtime::boxed;
 
 use super::aggregate::with_member;
 use super::exchange::may_want_input;
@@ -41,9 +42,10 @@ impl Gateway {
         let Some(refusal) = ErrorObject::read(error).filter(is_about_era) else {
             return Ok((era, reply));
         };
-        let newer = upstreams.in_newer_era(server, &request.client.principal, self.deadline(server));
-        if let Some(newer) = Box::pin(newer).await {
-            let reply = Box::pin(self.exchange(server, newer, request, timeout, began)).await?;
+        let newer =
+            boxed(|| upstreams.in_newer_era(server, &request.client.principal, self.deadline(server)));
+        if let Some(newer) = newer.await {
+            let reply = boxed(|| self.exchange(server, newer, request, timeout, began)).await?;
             return Ok((Era::Modern, reply));
         }
         let message = format!(

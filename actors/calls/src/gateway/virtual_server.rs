@@ -16,6 +16,7 @@ use troupe_protocol::server::ServerName;
 use troupe_protocol::virtual_server::{VirtualDetail, VirtualItem, VirtualKind, VirtualWarning};
 use troupe_registry::virtual_servers::{members, view};
 use troupe_registry::{VirtualServer, VirtualServerError};
+use troupe_runtime::boxed;
 
 use super::aggregate::{listed, no_reference, required_uri, start_of, with_member};
 use super::client_lists::ListClient;
@@ -138,8 +139,8 @@ impl Gateway {
             method::TOOLS_CALL => self.call_chosen(&server, VirtualKind::Tool, request).await,
             method::PROMPTS_GET => self.call_chosen(&server, VirtualKind::Prompt, request).await,
             method::RESOURCES_READ => self.read_chosen(&server, request).await,
-            method::SKILLS_LIST => Box::pin(self.list_skills(Some(&server), &request)).await,
-            method::SKILLS_GET => Box::pin(self.get_chosen_skill(&server, request)).await,
+            method::SKILLS_LIST => boxed(|| self.list_skills(Some(&server), &request)).await,
+            method::SKILLS_GET => boxed(|| self.get_chosen_skill(&server, request)).await,
             method::COMPLETION_COMPLETE => self.complete_chosen(&server, request).await,
             method::TASKS_GET | method::TASKS_RESULT | method::TASKS_UPDATE | method::TASKS_CANCEL => {
                 let is_part = |name: &str| server.has_part(name);
@@ -251,7 +252,7 @@ impl Gateway {
         unambiguous(params, &["uri"])?;
         let uri = required_uri(params)?;
         if server.find_resource(&uri).is_none_or(VirtualItem::is_whole)
-            && let Some(behind) = Box::pin(self.handed_out_by(server, &uri, &request)).await
+            && let Some(behind) = boxed(|| self.handed_out_by(server, &uri, &request)).await
         {
             let own = names::split_uri(&uri).filter(|(name, _)| *name == behind.as_str());
             let changed = own.and_then(|(_, own)| with_member(params, "uri", json_string(&own)));

@@ -16,6 +16,7 @@ use troupe_protocol::{
     call_fault::UNKNOWN_CLIENT,
     error::Code,
 };
+use troupe_runtime::boxed;
 
 use crate::address::CookieScope;
 use crate::audited::route_of;
@@ -59,10 +60,10 @@ pub async fn authorize<A: Future<Output = Response>>(
     let vouched: Vouched = match token {
         Some(token) if is_access_token(token) => match state.authenticate_grant(token, path) {
             Some(principal) => Some(Ok(principal)),
-            None => Some(Box::pin(state.recheck_grant(token, path)).await),
+            None => Some(boxed(|| state.recheck_grant(token, path)).await),
         },
         Some(token) if state.issuers.checks(token) => {
-            Some(Box::pin(check_token(state, token, path)).await.map(Arc::new))
+            Some(boxed(|| check_token(state, token, path)).await.map(Arc::new))
         }
         _ => None,
     };

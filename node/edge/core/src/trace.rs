@@ -113,7 +113,7 @@ pub async fn answer<A: Future<Output = Response>>(
         .is_exported()
         .then(|| state.address.scheme_for(request.headers()));
     // Borrowed: a future passed by value would be stored in both async frames.
-    let admitted = AssertUnwindSafe(auth::authorize(state, access, request, handler)).catch_unwind();
+    let admitted = pin!(AssertUnwindSafe(auth::authorize(state, access, request, handler)).catch_unwind());
     let handled = pin!(CORRELATION.scope(id, async {
         traces.annotate("url.scheme", || scheme.unwrap_or_default());
         let response = admitted.await.unwrap_or_else(|_| panicked());

@@ -73,9 +73,10 @@ fn only(headers: &HeaderMap, name: HeaderName) -> Result<Option<&str>, Fault> {
     Ok(Some(text.trim()))
 }
 
-/// The members of a request's `params._meta` that the node uses, read once.
+/// The members of a request's `params._meta` that the node uses, and the member of `params` that `Mcp-Name` repeats; read once.
 #[derive(Debug, Clone, Copy, Default)]
 pub struct Meta<'a> {
+    name: Option<&'a RawValue>,
     version: Option<&'a RawValue>,
     capabilities: Option<&'a RawValue>,
     /// The token for progress notifications.
@@ -95,8 +96,12 @@ pub fn meta_of<'a>(message: &Message<'a>) -> Meta<'a> {
         meta::PROGRESS_TOKEN,
         meta::LOG_LEVEL,
     ];
-    let [version, capabilities, progress_token, log_level] = edit::find_in(params, "_meta", keys);
+    let name_member = header::name_member(message.method()).unwrap_or_default();
+    let [members, name] = edit::find(params, ["_meta", name_member]);
+    let [version, capabilities, progress_token, log_level] =
+        members.map_or([None; 4], |members| edit::find(members, keys));
     Meta {
+        name,
         version,
         capabilities,
         progress_token,
@@ -140,7 +145,7 @@ pub fn check_modern(
         ))
     })?;
     check_method(headers, message)?;
-    check_name(headers, message)?;
+    check_name(headers, message, meta)?;
     Ok(ClientCapabilities::new(capabilities))
 }
 
@@ -193,7 +198,7 @@ fn check_method(headers: &McpHeaders<'_>, message: &Message<'_>) -> Result<(), F
     }
 }
 
-fn check_name(headers: &McpHeaders<'_>, message: &Message<'_>) -> Result<(), Fault> {
+fn check_name(headers: &McpHeaders<'_>, message: &Message<'_>, meta: &Meta<'_>) -> Result<(), Fault> {
     let Some(key) = header::name_member(message.method()) else {
         return Ok(());
     };
@@ -205,8 +210,7 @@ fn check_name(headers: &McpHeaders<'_>, message: &Message<'_>) -> Result<(), Fau
     };
     let in_header = header::decode_value(in_header)
         .ok_or_else(|| Fault::header_mismatch("header Mcp-Name is not valid Base64 of UTF-8".to_owned()))?;
-    let in_body = message.params.and_then(|params| edit::string_member(params, key));
-    let Some(in_body) = in_body else {
+    let Some(in_body) = meta.name.and_then(string_of) else {
         return Err(Fault::header_mismatch(format!(
             "header Mcp-Name is {in_header:?}, but the body has no params.{key}"
         )));

@@ -19,7 +19,7 @@ use troupe_calls::{
 use troupe_protocol::access::{Identity, Principal};
 use troupe_protocol::jsonrpc::{Kind, Message, RawMessage, RawReply, edit};
 use troupe_protocol::mcp::{ClientCapabilities, Era, ProtocolVersion, header, method};
-use troupe_runtime::trace;
+use troupe_runtime::{boxed, trace};
 
 use crate::event_stream::{self, NoticeStream};
 use crate::fault::Fault;
@@ -39,7 +39,7 @@ pub(super) async fn receive(
     headers: &HeaderMap,
 ) -> Result<Response, Fault> {
     if message.kind == Kind::Request && message.method() == method::INITIALIZE {
-        return Box::pin(initialize(context, message)).await;
+        return boxed(|| initialize(context, message)).await;
     }
     if let Some(answer) = forward::hand_on(context, Method::POST, headers, Some(message)).await? {
         return Ok(answer);

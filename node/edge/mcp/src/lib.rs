@@ -62,6 +62,7 @@ use troupe_protocol::access::Principal;
 use troupe_protocol::jsonrpc::{Message, ParseError};
 use troupe_protocol::mcp::Era;
 use troupe_protocol::server::ServerName;
+use troupe_runtime::boxed;
 
 use self::era::McpHeaders;
 use self::fault::Fault;
@@ -93,7 +94,7 @@ pub fn routes(state: McpState) -> Router {
 impl McpEndpoints for McpState {
     fn answer_message(&self, request: Request) -> ControlFlow<Answered, Request> {
         match Post::of(&request) {
-            Some(post) => ControlFlow::Break(Box::pin(post.answer(self.clone(), request))),
+            Some(post) => ControlFlow::Break(boxed(|| post.answer(self.clone(), request))),
             None => ControlFlow::Continue(request),
         }
     }
@@ -393,7 +394,7 @@ async fn take(
     let (endpoint, accepts) = match checked {
         Ok(checked) => checked,
         // Boxed, like everything rare: otherwise every call would reserve memory for it.
-        Err(fault) => return Err(Box::pin(with_request_id(state, request, fault)).await),
+        Err(fault) => return Err(boxed(|| with_request_id(state, request, fault)).await),
     };
     let (parts, body) = request.into_parts();
     let body = read_message(state, &parts, body).await?;
@@ -405,15 +406,15 @@ async fn take(
     let message = match Message::parse(&body) {
         Ok(message) => message,
         // Boxed, because it is rare.
-        Err(ParseError::Batch) => return Box::pin(batch::receive(&context, &body, &parts.headers)).await,
+        Err(ParseError::Batch) => return boxed(|| batch::receive(&context, &body, &parts.headers)).await,
         Err(error) => return Err(Fault::not_a_message(&error)),
     };
     let received = match client_trace::parent_of(state, &message) {
         None => answer(&context, &message, &parts.headers).await,
         // Boxed, because it is rare.
         Some(parent) => {
-            let answered = answer(&context, &message, &parts.headers);
-            Box::pin(client_trace::within(state, parent, &message, answered)).await
+            let answered = || answer(&context, &message, &parts.headers);
+            boxed(|| client_trace::within(state, parent, &message, answered())).await
         }
     };
     received.map_err(|fault| fault.of(&message))

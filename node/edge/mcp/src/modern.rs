@@ -11,7 +11,7 @@ use troupe_calls::{
 use troupe_edge::sse::frame;
 use troupe_protocol::jsonrpc::{Kind, Message, edit};
 use troupe_protocol::mcp::{ClientCapabilities, Era, ProtocolVersion, meta, method};
-use troupe_runtime::trace;
+use troupe_runtime::{boxed, trace};
 
 use crate::era::{self, Meta};
 use crate::event_stream::{self, NoticeStream};
@@ -41,12 +41,12 @@ pub(super) async fn receive(
     let capabilities = era::check_modern(&context.headers, message, meta)?;
     match message.method() {
         // Boxed, like everything rare: otherwise every call would reserve memory for it.
-        method::DISCOVER => Box::pin(discover(context, message)).await,
-        method::SUBSCRIPTIONS_LISTEN => Box::pin(listen(context, message, capabilities)).await,
+        method::DISCOVER => boxed(|| discover(context, message)).await,
+        method::SUBSCRIPTIONS_LISTEN => boxed(|| listen(context, message, capabilities)).await,
         _ => {
             let elsewhere = context.state.gateway.parked_at(message.params);
             if let Some(node) = elsewhere.filter(|_| !context.is_handed_on)
-                && let Some(answer) = Box::pin(forward::hand_to(context, node, headers)).await?
+                && let Some(answer) = boxed(|| forward::hand_to(context, node, headers)).await?
             {
                 return Ok(answer);
             }

@@ -14,7 +14,7 @@ use troupe_protocol::id::{ActorPath, NodeId};
 use troupe_protocol::mcp::{Era, ListKind, Profile};
 use troupe_protocol::server::{Audience, ServerName, Sharing};
 use troupe_protocol::upstream::{CallId, CallInFlight, LogLine, UpstreamInfo, UpstreamState};
-use troupe_runtime::{ChildSpec, Deadline, Mailbox, OpaqueArc, SupervisorSpec, System};
+use troupe_runtime::{ChildSpec, Deadline, Mailbox, OpaqueArc, SupervisorSpec, System, boxed};
 
 use super::calls::CallTable;
 use super::connection_key::{ConnectionKey, Identity, OnBehalfOf};
@@ -229,14 +229,14 @@ impl UpstreamsHandle {
             });
         }
         if self.connection_pool.is_placed(name) {
-            let placed = Box::pin(PlacedServer::open(&self.connection_pool, name, deadline)).await?;
+            let placed = boxed(|| PlacedServer::open(&self.connection_pool, name, deadline)).await?;
             return Ok(UpstreamHandle {
                 target: Target::Placed(placed),
             });
         }
         let pooled_server = match self.connection_pool.pooled_server(name) {
             Some(pooled_server) => pooled_server,
-            None => Box::pin(self.connection_pool.ensure(name, deadline)).await?,
+            None => boxed(|| self.connection_pool.ensure(name, deadline)).await?,
         };
         let connection = pooled_server.ready(deadline).await?;
         let info = Arc::clone(&connection.info);
@@ -281,7 +281,7 @@ impl UpstreamsHandle {
         }
         if upstream.is_shared() && self.connection_pool.is_personal(upstream.name()) {
             let server = upstream.name().clone();
-            upstream = Box::pin(self.get_as(&server, on_behalf_of, deadline)).await?;
+            upstream = boxed(|| self.get_as(&server, on_behalf_of, deadline)).await?;
             connection_key = self.key_for(&server, on_behalf_of, upstream.era());
         }
         let pooled_server = match &upstream.target {
@@ -295,10 +295,8 @@ impl UpstreamsHandle {
             }
             Target::Builtin(_) => return Ok(upstream),
         };
-        let pooled_server = self
-            .connection_pool
-            .server_for(&pooled_server.name, &connection_key, deadline);
-        let pooled_server = Box::pin(pooled_server).await?;
+        let pool = &self.connection_pool;
+        let pooled_server = boxed(|| pool.server_for(&pooled_server.name, &connection_key, deadline)).await?;
         let info = Arc::clone(&pooled_server.ready(deadline).await?.info);
         Ok(UpstreamHandle {
             target: Target::Live {

@@ -15,7 +15,7 @@ use troupe_protocol::jsonrpc::RawReply;
 use troupe_protocol::mcp::{ClientCapabilities, Era, method};
 use troupe_protocol::trace::TraceParent;
 use troupe_protocol::upstream::UpstreamInfo;
-use troupe_runtime::Deadline;
+use troupe_runtime::{Deadline, boxed};
 use troupe_sandbox::Refusals;
 
 use super::builtin;
@@ -138,7 +138,7 @@ impl Connection {
     pub async fn call(&self, call: &Call<'_>) -> Result<RawReply, Failure> {
         let _in_flight = InFlight::new(&self.calls_in_flight);
         if let Link::Local(server) = &self.link {
-            let answered = Box::pin(self.call_local(&**server, call)).await;
+            let answered = boxed(|| self.call_local(&**server, call)).await;
             return answered.map_err(|failure| failure.cleaned(&self.connection_context.log));
         }
         let line = self.dialect.request_in_trace(
@@ -156,7 +156,7 @@ impl Connection {
                 }
                 link.call(call.id, line).await
             }
-            Link::Sse(link) => Box::pin(link.call(call.id, call.caller, line)).await,
+            Link::Sse(link) => boxed(|| link.call(call.id, call.caller, line)).await,
             Link::Local(_) => Err(Failure::NotSent("the server has no connection".to_owned())),
             Link::Dormant(recording) => recording.reply(call.method, call.params),
             Link::Http(link) => {

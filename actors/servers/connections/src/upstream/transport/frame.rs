@@ -170,7 +170,7 @@ pub(in crate::upstream) fn with_progress_token(
 
 /// The caller's progress token.
 pub(in crate::upstream) fn progress_token(params: &RawValue) -> Option<Box<RawValue>> {
-    if !edit::may_have_meta(params.get()) {
+    if !edit::may_have(params.get(), meta::PROGRESS_TOKEN) {
         return None;
     }
     let [token] = edit::find_in(params, "_meta", [meta::PROGRESS_TOKEN]);

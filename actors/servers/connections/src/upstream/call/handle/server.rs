@@ -13,7 +13,7 @@ use troupe_protocol::jsonrpc::{ErrorObject, RawReply, edit};
 use troupe_protocol::mcp::{Descriptor, Era, ListKind, PromptDescriptor, ResourceDescriptor, ToolDescriptor};
 use troupe_protocol::server::{ServerName, Transport};
 use troupe_protocol::upstream::UpstreamInfo;
-use troupe_runtime::{Deadline, OpaqueArc};
+use troupe_runtime::{Deadline, OpaqueArc, boxed};
 
 use crate::upstream::call::connection_pool::UpstreamConnectionPool;
 use crate::upstream::call::pooled_server::PooledServer;
@@ -122,12 +122,12 @@ impl UpstreamHandle {
         mut options: CallOptions,
     ) -> Result<RawReply, UpstreamError> {
         if let Some(answer_within) = self.answer_within(method, params.as_deref()) {
-            return Box::pin(self.request_long(params, options, answer_within)).await;
+            return boxed(|| self.request_long(params, options, answer_within)).await;
         }
         options.long_call = None;
         if self.gate().is_guarded() {
             // Boxed, so that requests on nodes without guards do not reserve memory for this future.
-            return Box::pin(self.request_guarded(method, params, options, None)).await;
+            return boxed(|| self.request_guarded(method, params, options, None)).await;
         }
         self.request_directly(method, params, options).await
     }
@@ -173,8 +173,8 @@ impl UpstreamHandle {
         request: &CallContext<'_>,
     ) {
         if let Some(error) = reply.as_ref().ok().filter(|reply| is_server_error(reply)) {
-            permit.note_error(Box::pin(self.error_message(error, request.params)).await);
-            if Box::pin(self.lacks_tool(request)).await {
+            permit.note_error(boxed(|| self.error_message(error, request.params)).await);
+            if boxed(|| self.lacks_tool(request)).await {
                 permit.refuse(Code::ToolNotFound);
             }
         }
@@ -207,14 +207,11 @@ impl UpstreamHandle {
                 connection_pool,
                 pooled_server,
                 ..
-            } => {
-                let request = request_dedicated(connection_pool, pooled_server, method, params, options);
-                Box::pin(request).await
-            }
+            } => boxed(|| request_dedicated(connection_pool, pooled_server, method, params, options)).await,
             Target::Placed(placed) => {
-                placed.for_account_owner(Box::pin(placed.request(method, params, options)).await)
+                placed.for_account_owner(boxed(|| placed.request(method, params, options)).await)
             }
-            Target::Builtin(builtin) => Box::pin(builtin.request(method, params, &options)).await,
+            Target::Builtin(builtin) => boxed(|| builtin.request(method, params, &options)).await,
         }
     }
 
@@ -226,11 +223,11 @@ impl UpstreamHandle {
     ) -> Result<CallPermit, CallRefused> {
         let gate = self.gate();
         let mut permit = match gate.needs_annotations(request) {
-            true => gate.enter(&Box::pin(self.with_annotations(request, deadline)).await),
+            true => gate.enter(&boxed(|| self.with_annotations(request, deadline)).await),
             false => gate.enter(request),
         }?;
         if permit.is_pending() {
-            Box::pin(permit.admitted()).await?;
+            boxed(|| permit.admitted()).await?;
         }
         Ok(permit)
     }
@@ -245,7 +242,7 @@ impl UpstreamHandle {
         loop {
             permit.may_be_withdrawn().await;
             // Boxed, so that requests do not reserve memory for a rare case.
-            let decided = Box::pin(self.decide_again(request, deadline)).await;
+            let decided = boxed(|| self.decide_again(request, deadline)).await;
             if let Err(Denial {
                 rule,
                 reason,
@@ -332,7 +329,7 @@ impl UpstreamHandle {
         match &self.target {
             Target::Live { pooled_server, .. } => pooled_server.check_params(params, given, deadline).await,
             Target::Placed(placed) => {
-                let tools = Box::pin(placed.list(ListKind::Tools, deadline)).await;
+                let tools = boxed(|| placed.list(ListKind::Tools, deadline)).await;
                 // If the list cannot be read, the server itself reports the error.
                 tools.map_or(Ok(()), |tools| http::check_call(&tools, params, given))
             }

@@ -25,7 +25,7 @@ use troupe_protocol::jsonrpc::{ErrorObject, RawReply};
 use troupe_protocol::mcp::{ClientCapabilities, ListKind, code as mcp_code, method};
 use troupe_protocol::trace::{Outcome, SERVER_ERROR, TOOL_ERROR, has_public_name};
 use troupe_runtime::trace::export::AttributeValue;
-use troupe_runtime::{Deadline, System, trace};
+use troupe_runtime::{Deadline, System, boxed, trace};
 
 use super::files::CallAtProcess;
 use super::{PooledServer, millis};
@@ -50,7 +50,7 @@ impl PooledServer {
         options: CallOptions,
     ) -> Result<RawReply, UpstreamError> {
         if method == method::LOGGING_SET_LEVEL {
-            return Box::pin(self.set_log_level(params, options)).await;
+            return boxed(|| self.set_log_level(params, options)).await;
         }
         let reply = self.request_traced(method, params, options).await?;
         match &reply {
@@ -243,7 +243,7 @@ impl PooledServer {
             let can_answer = |connection: &Arc<Connection>| !connection.is_dormant() || is_recorded(method);
             let connection = match self.connection().filter(can_answer) {
                 Some(connection) => connection,
-                None => match Box::pin(self.ready_for(method, outgoing.deadline)).await {
+                None => match boxed(|| self.ready_for(method, outgoing.deadline)).await {
                     Ok(connection) => {
                         // The timeout does not include the start of the server.
                         self.calls.restart_timeout(id);
@@ -299,7 +299,7 @@ impl PooledServer {
             let answered = self.with_refusals(&connection, &call, answered);
             // Before the answer, so that the server does not fail over without what it has acknowledged.
             if at_process.is_some_and(CallAtProcess::end) {
-                Box::pin(self.processes.report_writes()).await;
+                boxed(|| self.processes.report_writes()).await;
             }
             match answered {
                 // The server has not executed the call: its tool names other headers than in the last list.
@@ -312,7 +312,7 @@ impl PooledServer {
                     has_read_tools_again = true;
                     self.lists.forget(ListKind::Tools);
                     // If they cannot be read, the server returns the same error again.
-                    let _ = Box::pin(self.list(ListKind::Tools, outgoing.deadline)).await;
+                    let _ = boxed(|| self.list(ListKind::Tools, outgoing.deadline)).await;
                 }
                 Ok(reply) => return (CallOutcome::Works, Ok(reply)),
                 Err(Failure::NotSent(_)) if connection.connection_context.is_gone() => {}
@@ -355,7 +355,7 @@ impl PooledServer {
         }
         if self.lists.mirrors().is_none() {
             // If they cannot be read, the server reports the missing headers.
-            let _ = Box::pin(self.list(ListKind::Tools, deadline)).await;
+            let _ = boxed(|| self.list(ListKind::Tools, deadline)).await;
         }
         self.lists.mirrors()
     }

@@ -11,7 +11,7 @@ use troupe_protocol::mcp::Profile;
 use troupe_protocol::server::{Accounts, ServerName};
 use troupe_protocol::time::Timestamp;
 use troupe_protocol::upstream::{ServerLogin, ServerLoginStarted, ServerLoginState};
-use troupe_runtime::Deadline;
+use troupe_runtime::{Deadline, boxed};
 
 use super::{AccountKey, AccountSecrets};
 use crate::upstream::call::connection_key::{ConnectionKey, Identity, OnBehalfOf};
@@ -73,7 +73,7 @@ impl UpstreamsHandle {
         let needs_account = || connection_pool.needs_account(server);
         let account = AccountKey::new(&identity, server).ok_or_else(needs_account)?;
         // Boxed: few servers have separate accounts, and this would make the future of every call larger.
-        Box::pin(connection_pool.exchange_for(&identity, &account, deadline)).await;
+        boxed(|| connection_pool.exchange_for(&identity, &account, deadline)).await;
         if !connection_pool.has_account(&account) {
             return Err(needs_account());
         }
@@ -81,12 +81,7 @@ impl UpstreamsHandle {
             profile: Profile::NONE,
             identity: Identity::Principal(identity),
         };
-        let opened = Box::pin(PlacedServer::open_for(
-            connection_pool,
-            server,
-            connection_key,
-            deadline,
-        ));
+        let opened = boxed(|| PlacedServer::open_for(connection_pool, server, connection_key, deadline));
         let placed = opened.await.map_err(|error| {
             connection_pool.note_error_of(&account, &error);
             connection_pool.for_account_owner(error)

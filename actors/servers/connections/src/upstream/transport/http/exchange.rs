@@ -15,6 +15,7 @@ use troupe_protocol::jsonrpc::{ErrorObject, Kind, Message, ParseError, RawReply}
 use troupe_protocol::mcp::{Era, Profile, ProtocolVersion, header, meta, method};
 use troupe_protocol::retry::retry_after;
 use troupe_protocol::server::audience::SET_URL;
+use troupe_runtime::boxed;
 
 use super::Outgoing;
 use super::addresses::Address;
@@ -147,7 +148,7 @@ impl HttpLinkState {
             Err(SendError::Broken(_))
                 if matches!(outgoing.method, method::INITIALIZE | method::INITIALIZED) =>
             {
-                Box::pin(send()).await
+                boxed(|| send()).await
             }
             sent => sent,
         };
@@ -172,24 +173,24 @@ impl HttpLinkState {
             outgoing.method,
             method::TOOLS_CALL | method::RESOURCES_READ | method::PROMPTS_GET
         );
-        Box::pin(addresses.call(may_spread, move |at| self.call_at(at, outgoing))).await
+        boxed(|| addresses.call(may_spread, move |at| self.call_at(at, outgoing))).await
     }
 
     async fn call_at(&self, at: Option<Arc<Address>>, outgoing: &Outgoing<'_>) -> Result<RawReply, Failure> {
         let session = self.session.load_full();
         let response = self.post_to(at.as_ref(), outgoing, session.as_deref()).await?;
         if self.may_lack_scopes(&response) {
-            return Box::pin(self.call_with_more_scopes(outgoing, response, session.as_deref())).await;
+            return boxed(|| self.call_with_more_scopes(outgoing, response, session.as_deref())).await;
         }
         if !response.status().is_success() && self.dialect.read().era() == Era::Legacy {
-            return Box::pin(self.call_rejected(outgoing, response, session)).await;
+            return boxed(|| self.call_rejected(outgoing, response, session)).await;
         }
         match self.read_answer(outgoing, response).await {
             Err(Failure::Refused { status: 404, .. }) if session.is_some() => {
-                Box::pin(self.call_in_new_session(outgoing, session)).await
+                boxed(|| self.call_in_new_session(outgoing, session)).await
             }
             Ok(RawReply::Error(error)) if error_names_unknown_session(&error) => {
-                Box::pin(self.call_in_doubt(outgoing, RawReply::Error(error), session)).await
+                boxed(|| self.call_in_doubt(outgoing, RawReply::Error(error), session)).await
             }
             answered => answered,
         }
@@ -393,7 +394,7 @@ impl HttpLinkState {
                         Some(span) => return result_at(body, span),
                         None => answer_in(outgoing.id, &message),
                     },
-                    Err(ParseError::Batch) => Box::pin(self.received_batch(outgoing.id, &body)).await,
+                    Err(ParseError::Batch) => boxed(|| self.received_batch(outgoing.id, &body)).await,
                     // Invalid UTF-8 is replaced, as in an event.
                     Err(error) => match Message::parse_str(&String::from_utf8_lossy(&body)) {
                         Ok(message) => answer_in(outgoing.id, &message),

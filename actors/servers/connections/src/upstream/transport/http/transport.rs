@@ -17,6 +17,7 @@ use tokio_util::task::AbortOnDropHandle;
 use troupe_outbound::caller_name::{self, CallerHeaders};
 use troupe_outbound::http_client::{AGENT, check_decoded, for_mcp_server, in_words, with_remedy};
 use troupe_protocol::address::is_on_this_machine;
+use troupe_runtime::boxed;
 use url::Url;
 
 use super::addresses::{Address, Addresses, system_resolver};
@@ -202,7 +203,7 @@ impl Target {
         let address = at.cloned().or_else(|| self.home());
         let Some(own) = &self.own else {
             let hop = Hop::first(method, self.url.clone(), body);
-            return Box::pin(self.follow(address, caller, hop, headers))
+            return boxed(|| self.follow(address, caller, hop, headers))
                 .await
                 .map(Response::from);
         };
@@ -219,13 +220,13 @@ impl Target {
             let first = Hop::first(method, self.url.clone(), body);
             if let Some(hop) = first.next(response.status(), response.header("location")) {
                 response.release();
-                return Box::pin(self.follow(address, caller, hop, headers))
+                return boxed(|| self.follow(address, caller, hop, headers))
                     .await
                     .map(Response::from);
             }
         }
         if self.may_want_login(response.status()) {
-            Box::pin(async { self.look_for_login(&response.headers()).await }).await;
+            boxed(|| async { self.look_for_login(&response.headers()).await }).await;
         }
         Ok(response)
     }
@@ -341,7 +342,7 @@ impl Target {
         self.keep_cookies(response.headers(), response.url(), caller, address);
         check_decoded(response.headers()).map_err(SendError::Broken)?;
         if self.may_want_login(response.status()) {
-            Box::pin(self.look_for_login(response.headers())).await;
+            boxed(|| self.look_for_login(response.headers())).await;
         }
         Ok(response)
     }

@@ -1,11 +1,12 @@
 //! One HTTP/1.1 connection. It has no task, and all its requests use the same buffers.
 
 use std::future::poll_fn;
-use std::io::{IoSlice, Write as _};
+use std::io::IoSlice;
 use std::pin::Pin;
 use std::task::{Context, Poll, Waker, ready};
 
 use bytes::{Bytes, BytesMut};
+use compact_str::ToCompactString;
 use tokio::io::AsyncWrite;
 use tokio::net::TcpStream;
 use tokio::time::Instant;
@@ -61,7 +62,9 @@ impl Connection {
         self.output.clear();
         write_head(&mut self.output);
         if !body.is_empty() {
-            let _ = write!(self.output, "content-length: {}\r\n", body.len()); // writing to memory cannot fail
+            for part in ["content-length: ", &body.len().to_compact_string(), "\r\n"] {
+                self.output.extend_from_slice(part.as_bytes());
+            }
         }
         self.output.extend_from_slice(b"\r\n");
         (self.written, self.next) = (0, Next::Head);
