@@ -2,7 +2,6 @@
 //!
 //! Between two rounds, the call waits for its client, with the server's open requests.
 
-use std::collections::BTreeMap;
 use std::time::Duration;
 
 use futures::future::BoxFuture;
@@ -15,10 +14,11 @@ use troupe_protocol::jsonrpc::{Message, RawMessage, RawReply, edit};
 use troupe_protocol::mcp::{LogLevel, Profile, meta, method};
 use troupe_runtime::Reply;
 
+use super::questions::OpenQuestions;
+
 /// Time to wait for further requests after the first one: a server sends several requests one after the other.
 const ASKED_TOGETHER_WITHIN: Duration = Duration::from_millis(20);
-/// Maximum number of questions in one round, and in a whole call.
-const QUESTIONS_MAX: usize = 16;
+/// Maximum number of questions in a whole call.
 const QUESTIONS_OF_CALL_MAX: u32 = 64;
 const QUESTION_BYTES_MAX: usize = 256 * 1024;
 
@@ -53,8 +53,7 @@ pub(crate) struct ParkedCall {
     call: Running,
     questions: mpsc::Receiver<Question>,
     notifications: mpsc::Receiver<RawMessage>,
-    /// Unanswered questions by key.
-    open: BTreeMap<String, Question>,
+    open: OpenQuestions,
     asked: u32,
 }
 
@@ -87,14 +86,14 @@ impl ParkedCall {
             call: Running::Yes(call),
             questions,
             notifications,
-            open: BTreeMap::new(),
+            open: OpenQuestions::default(),
             asked: 0,
         }
     }
 
     /// Continues the call until the server replies or asks for input.
     pub async fn go_on(&mut self, listener: &Listener<'_>) -> Round {
-        self.refuse_beyond(listener.profile);
+        self.open.refuse_beyond(listener.profile);
         let mut together_until: Option<Instant> = (!self.open.is_empty()).then(Instant::now);
         loop {
             let asking_is_over = together_until.unwrap_or_else(Instant::now);
@@ -109,7 +108,7 @@ impl ParkedCall {
                 }
                 Some(question) = self.questions.recv() => {
                     self.ask(question);
-                    self.refuse_beyond(listener.profile);
+                    self.open.refuse_beyond(listener.profile);
                     if !self.open.is_empty() {
                         together_until.get_or_insert_with(|| Instant::now() + ASKED_TOGETHER_WITHIN);
                     }
@@ -149,25 +148,11 @@ impl ParkedCall {
         }
     }
 
-    /// Refuses questions that the client does not support (basic/patterns/mrtr): its capabilities can differ from round to round.
-    fn refuse_beyond(&mut self, profile: Profile) {
-        let beyond = self.open.extract_if(.., |_, question| {
-            !profile.admits(&question.method, question.params.as_deref())
-        });
-        beyond.for_each(|(_, question)| question.refuse());
-    }
-
     fn ask(&mut self, question: Question) {
         let bytes = question.params.as_ref().map_or(0, |params| params.get().len());
         if bytes > QUESTION_BYTES_MAX {
             question.fail(&format!(
                 "the parameters of the request to the client exceed {QUESTION_BYTES_MAX} bytes"
-            ));
-            return;
-        }
-        if self.open.len() >= QUESTIONS_MAX {
-            question.fail(&format!(
-                "{QUESTIONS_MAX} requests of this call are already waiting for the client"
             ));
             return;
         }
@@ -177,56 +162,27 @@ impl ParkedCall {
             ));
             return;
         }
-        self.asked += 1;
-        self.open.insert(question.key(), question);
+        if self.open.add(question) {
+            self.asked += 1;
+        }
     }
 
-    /// Sends the client's answers to the server. Questions whose answer is not an object are asked again; answers without a
-    /// question are ignored.
+    /// Sends the client's answers to the server. The other questions are asked again.
     pub fn take_answers(&mut self, input_responses: Option<&RawValue>) {
-        let Some(responses) = input_responses else { return };
-        let answered: Vec<(String, Box<RawValue>)> = self
-            .open
-            .keys()
-            .filter_map(|key| Some((key.clone(), edit::member(responses, key)?)))
-            .filter(|(_, answer)| answer.get().starts_with('{'))
-            .map(|(key, answer)| (key, answer.to_owned()))
-            .collect();
-        for (key, answer) in answered {
-            if let Some(question) = self.open.remove(&key) {
-                question.answer(&RawReply::Result(answer));
-            }
+        if let Some(responses) = input_responses {
+            self.open.answer(responses);
         }
     }
 
     /// The result `input_required` with the open questions and this state.
     pub fn input_required(&self, state: &str) -> String {
-        let mut result = r#"{"resultType":"input_required","inputRequests":{"#.to_owned();
-        for (index, (key, question)) in self.open.iter().enumerate() {
-            if index > 0 {
-                result.push(',');
-            }
-            edit::push_string(&mut result, key);
-            result.push(':');
-            question.push_to(&mut result);
-        }
-        result.push_str("},\"requestState\":");
-        edit::push_string(&mut result, state);
-        result.push('}');
-        result
+        let (requests, state) = (self.open.to_requests(), edit::json_string(state));
+        format!(r#"{{"resultType":"input_required","inputRequests":{requests},"requestState":{state}}}"#)
     }
 
-    /// Answers the open questions for a client that does not return: forms are cancelled, others fail.
+    /// Answers the open questions for a client that does not return.
     pub fn give_up(mut self) {
-        for question in std::mem::take(&mut self.open).into_values() {
-            if question.method == method::ELICITATION_CREATE
-                && let Ok(cancel) = RawValue::from_string(r#"{"action":"cancel"}"#.to_owned())
-            {
-                question.answer(&RawReply::Result(cancel));
-            } else {
-                question.fail("the client did not respond in time");
-            }
-        }
+        self.open.give_up();
     }
 }
 

@@ -5,7 +5,7 @@
 //! sealed `requestState`, which identifies the call.
 //!
 //! # Layout
-//! - `call`: a call in rounds; `state`: the suspended calls (pure); `seal`: the `requestState`
+//! - `call`: a call in rounds; `questions`: its open requests for input; `state`: the suspended calls (pure); `seal`: the `requestState`
 //! - `messages`: the actor's messages, and the handle
 //!
 //! State: local and lost with the node. A client that returns to a node without the call gets an error, and makes the call again.
@@ -16,6 +16,7 @@
 
 mod call;
 mod messages;
+mod questions;
 mod seal;
 mod state;
 
@@ -32,6 +33,7 @@ pub(super) use messages::Whose;
 pub use messages::{ParkingError, ParkingHandle};
 
 use messages::{ParkingMessage, Taker};
+pub(super) use questions::OpenQuestions;
 pub use seal::StateKey;
 pub use state::ParkingLimits;
 

@@ -144,7 +144,8 @@ impl Gateway {
 
     async fn wait_for_wishes(&self, task: &Task) {
         let asked = task.wishes.asked.notified();
-        if task.wishes.is_empty() && timeout(ASKED_WITHIN, asked).await.is_ok() {
+        let has_none = task.wishes.open.lock().is_empty();
+        if has_none && timeout(ASKED_WITHIN, asked).await.is_ok() {
             tokio::time::sleep(ASKED_TOGETHER_WITHIN).await;
         }
     }
@@ -163,15 +164,8 @@ impl Gateway {
                 refused @ RawReply::Error(_) => refused,
             });
         };
-        let responses = params.and_then(|params| edit::member(params, "inputResponses"));
-        for key in responses.map(|_| task.wishes.keys()).unwrap_or_default() {
-            let answer = responses.and_then(|responses| edit::member(responses, &key));
-            let answer = answer.filter(|answer| answer.get().starts_with('{'));
-            if let Some((answer, question)) =
-                answer.and_then(|answer| Some((answer, task.wishes.take(&key)?)))
-            {
-                question.answer(&RawReply::Result(answer.to_owned()));
-            }
+        if let Some(responses) = params.and_then(|params| edit::member(params, "inputResponses")) {
+            task.wishes.open.lock().answer(responses);
         }
         Ok(done())
     }
@@ -270,18 +264,7 @@ impl Drop for Listening {
 
 /// A task that requires input, with the server's requests. Until the first request arrives, the status is `working`.
 fn wishing(seen: &RawValue, task: Option<&Task>) -> Option<Box<RawValue>> {
-    let mut requests = "{".to_owned();
-    if let Some(task) = task {
-        task.wishes.each(|key, question| {
-            if requests.len() > 1 {
-                requests.push(',');
-            }
-            edit::push_string(&mut requests, key);
-            requests.push(':');
-            question.push_to(&mut requests);
-        });
-    }
-    requests.push('}');
+    let requests = task.map_or_else(|| "{}".to_owned(), |task| task.wishes.open.lock().to_requests());
     let (working, requests) = (mapping::raw("\"working\"")?, mapping::raw(&requests)?);
     if requests.get() == "{}" {
         return mapping::modern(seen, &[("status", &working)]);

@@ -3,8 +3,9 @@
 //! A server sees all clients of Troupe as one client, so Troupe hides the tasks of other clients. For tasks that are not in the
 //! table, the node asks other nodes ([`elsewhere`](super::elsewhere)).
 
-use std::collections::{BTreeMap, HashMap, VecDeque};
+use std::collections::{HashMap, VecDeque};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 
 use parking_lot::Mutex;
 use tokio::sync::Notify;
@@ -12,10 +13,10 @@ use troupe_connections::upstream::Question;
 use troupe_protocol::mcp::Profile;
 use troupe_protocol::server::ServerName;
 
+use crate::suspended::OpenQuestions;
+
 /// Maximum number of tasks in the table; the oldest are removed.
 const TASKS_MAX: usize = 10_000;
-/// Maximum number of open requests for input of one task.
-const QUESTIONS_MAX: usize = 16;
 
 type Key = (ServerName, Box<str>);
 
@@ -94,62 +95,27 @@ impl TaskTable {
 /// The unanswered requests for input that a legacy server has sent for a task.
 #[derive(Debug, Default)]
 pub(super) struct Wishes {
-    open: Mutex<Open>,
+    pub open: Mutex<OpenQuestions>,
     pub asked: Notify,
-}
-
-#[derive(Debug, Default)]
-struct Open {
-    questions: BTreeMap<String, Question>,
-    is_listening: bool,
+    is_listening: AtomicBool,
 }
 
 impl Wishes {
     /// Whether the caller has to start receiving the server's requests; `false` if another one already does.
     pub fn begin_listening(&self) -> bool {
-        !std::mem::replace(&mut self.open.lock().is_listening, true)
+        !self.is_listening.swap(true, Ordering::AcqRel)
     }
 
     /// Stops receiving requests. Open ones are dropped, which answers them with an error.
     pub fn end_listening(&self) {
-        let left = {
-            let mut open = self.open.lock();
-            open.is_listening = false;
-            std::mem::take(&mut open.questions)
-        };
+        let left = std::mem::take(&mut *self.open.lock());
+        self.is_listening.store(false, Ordering::Release);
         drop(left);
     }
 
     pub fn ask(&self, question: Question) {
-        let mut open = self.open.lock();
-        if open.questions.len() >= QUESTIONS_MAX {
-            drop(open);
-            question.fail("too many requests of this task are waiting for the client's response");
-            return;
-        }
-        open.questions.insert(question.key(), question);
-        drop(open);
+        self.open.lock().add(question);
         self.asked.notify_waiters();
-    }
-
-    /// The open questions, each written by `write`.
-    pub fn each(&self, mut write: impl FnMut(&str, &Question)) {
-        for (key, question) in &self.open.lock().questions {
-            write(key, question);
-        }
-    }
-
-    pub fn is_empty(&self) -> bool {
-        self.open.lock().questions.is_empty()
-    }
-
-    /// The question of this key, to be answered.
-    pub fn take(&self, key: &str) -> Option<Question> {
-        self.open.lock().questions.remove(key)
-    }
-
-    pub fn keys(&self) -> Vec<String> {
-        self.open.lock().questions.keys().cloned().collect()
     }
 }
 
@@ -158,6 +124,7 @@ mod tests {
     #![allow(clippy::unwrap_used)]
     use super::*;
     use troupe_connections::upstream::testkit::question;
+    use troupe_protocol::jsonrpc::edit;
 
     fn server(name: &str) -> ServerName {
         ServerName::new(name).unwrap()
@@ -194,11 +161,14 @@ mod tests {
         let (model, model_answer) = question("sampling/createMessage");
         wishes.ask(form);
         wishes.ask(model);
-        assert_eq!(wishes.keys(), ["elicitation/create", "sampling/createMessage"]);
-        wishes.take("elicitation/create").unwrap().fail("no");
-        assert!(form_answer.lock().is_some());
+        let requests = edit::known(&wishes.open.lock().to_requests()).unwrap().to_owned();
+        let keys: Vec<_> = edit::names(&requests).collect();
+        assert_eq!(keys, ["elicitation/create", "sampling/createMessage"]);
+        let responses = edit::known(r#"{"elicitation/create":{"action":"decline"}}"#).unwrap();
+        wishes.open.lock().answer(responses);
+        assert!(form_answer.lock().is_some() && model_answer.lock().is_none());
         wishes.end_listening();
-        assert!(model_answer.lock().is_some() && wishes.is_empty());
+        assert!(model_answer.lock().is_some() && wishes.open.lock().is_empty());
         assert!(wishes.begin_listening());
     }
 }

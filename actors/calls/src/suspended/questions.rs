@@ -1,0 +1,85 @@
+//! The requests for input that a legacy server has sent, and that a modern client has not answered yet. Suspended calls and tasks both
+//! keep theirs here.
+
+use std::collections::BTreeMap;
+
+use serde_json::value::RawValue;
+use troupe_connections::upstream::Question;
+use troupe_protocol::jsonrpc::{RawReply, edit};
+use troupe_protocol::mcp::{Profile, method};
+
+/// Maximum number of open questions of one call or task.
+const QUESTIONS_MAX: usize = 16;
+
+/// Open questions by key. Dropping them answers each with an error.
+#[derive(Debug, Default)]
+pub(crate) struct OpenQuestions(BTreeMap<String, Question>);
+
+impl OpenQuestions {
+    pub fn is_empty(&self) -> bool {
+        self.0.is_empty()
+    }
+
+    /// Adds a question, or answers it with an error if there is no room. Returns whether the question was added.
+    pub fn add(&mut self, question: Question) -> bool {
+        if self.0.len() >= QUESTIONS_MAX {
+            question.fail(&format!(
+                "{QUESTIONS_MAX} requests of this call are already waiting for the client"
+            ));
+            return false;
+        }
+        self.0.insert(question.key(), question);
+        true
+    }
+
+    /// The object `inputRequests`, as JSON text.
+    pub fn to_requests(&self) -> String {
+        let mut requests = "{".to_owned();
+        for (key, question) in &self.0 {
+            if requests.len() > 1 {
+                requests.push(',');
+            }
+            edit::push_string(&mut requests, key);
+            requests.push(':');
+            question.push_to(&mut requests);
+        }
+        requests.push('}');
+        requests
+    }
+
+    /// Sends the answers in `inputResponses` to the server. Questions whose answer is not an object stay open; answers without a
+    /// question are ignored.
+    pub fn answer(&mut self, responses: &RawValue) {
+        for (key, question) in std::mem::take(&mut self.0) {
+            match edit::member(responses, &key) {
+                Some(answer) if answer.get().starts_with('{') => {
+                    question.answer(&RawReply::Result(answer.to_owned()));
+                }
+                _ => {
+                    self.0.insert(key, question);
+                }
+            }
+        }
+    }
+
+    /// Refuses questions that the client does not support (basic/patterns/mrtr): its capabilities can differ from round to round.
+    pub(super) fn refuse_beyond(&mut self, profile: Profile) {
+        let beyond = self.0.extract_if(.., |_, question| {
+            !profile.admits(&question.method, question.params.as_deref())
+        });
+        beyond.for_each(|(_, question)| question.refuse());
+    }
+
+    /// Answers for a client that does not return: forms are cancelled, others fail.
+    pub(super) fn give_up(&mut self) {
+        for question in std::mem::take(&mut self.0).into_values() {
+            if question.method == method::ELICITATION_CREATE
+                && let Ok(cancel) = RawValue::from_string(r#"{"action":"cancel"}"#.to_owned())
+            {
+                question.answer(&RawReply::Result(cancel));
+            } else {
+                question.fail("the client did not respond in time");
+            }
+        }
+    }
+}
