@@ -148,7 +148,7 @@ impl HttpLinkState {
             Err(SendError::Broken(_))
                 if matches!(outgoing.method, method::INITIALIZE | method::INITIALIZED) =>
             {
-                boxed(|| send()).await
+                boxed(send).await
             }
             sent => sent,
         };
