@@ -564,7 +564,7 @@ async fn list(client: &Client, args: ListArgs, output: Output) -> Result<ExitCod
     }
     let page = match client.get(&["servers"], &query).await {
         // A node of release 0.3 refuses `failing`, and has no such servers.
-        Err(CliError::Problem(problem)) if has_status && problem.code == Code::InvalidField.to_string() => {
+        Err(error) if has_status && error.has_code(Code::InvalidField) => {
             query.retain(|(name, _)| *name != "failing");
             client.get(&["servers"], &query).await?
         }
