@@ -192,6 +192,14 @@ mod tests {
     }
 
     #[test]
+    fn the_progress_token_is_the_member_of_meta_however_its_name_is_written() {
+        let token = |params: &str| progress_token(&raw(params)).map(|token| token.get().to_owned());
+        assert_eq!(token(r#"{"_meta":{"progressToken":7}}"#).unwrap(), "7");
+        assert_eq!(token(r#"{"_meta":{"progress\u0054oken":7}}"#).unwrap(), "7");
+        assert_eq!(token(r#"{"arguments":{"progressToken":7},"_meta":{}}"#), None);
+    }
+
+    #[test]
     fn a_legacy_request_passes_as_it_is_but_for_hop_keys_and_tokens() {
         let client = ClientCapabilities::default();
         let line = |params: &str, progress| {
