@@ -13,7 +13,7 @@ use troupe_tests::load::{Attempt, Load};
 use troupe_tests::report::figure;
 use troupe_tests::scene::{OUTLIVING, Scene};
 use troupe_tests::upstream::HttpUpstream;
-use troupe_tests::{Cluster, ClusterOptions, eventually, parts};
+use troupe_tests::{Cluster, ClusterOptions, eventually, parts, wire};
 
 const JOURNAL_SERVER: &str = env!("CARGO_BIN_EXE_journal-server");
 const RELEASED_VERSION: &str = "0.3.0";
@@ -324,4 +324,108 @@ async fn a_released_backup_with_a_passphrase_restores_into_a_new_cluster() {
     ];
     let restored = new.cli(&restore).await.json();
     assert_eq!(restored["with_secrets"], true, "{restored:#}");
+}
+
+#[tokio::test]
+#[ignore = "needs the released program: make test-upgrade"]
+async fn a_released_node_that_returns_late_reads_the_snapshot_of_upgraded_ones() {
+    // More than the log keeps behind a snapshot.
+    const WRITES: usize = 1_600;
+    let options = ClusterOptions::default().environment("TROUPE_CLUSTER_SNAPSHOT_ENTRIES", "100");
+    let mut cluster = options.program(released()).start(3).await;
+    for node in 0..2 {
+        replace_program(&mut cluster, node, None).await;
+    }
+    assert_eq!(cluster.nodes[2].stop(STOPPED_WITHIN).await, Some(0));
+    cluster.wait_writable(0, "while-away").await;
+    for number in 0..WRITES {
+        let secret = json!({ "value": format!("value number {number}") });
+        cluster.nodes[0]
+            .api
+            .put("/api/v1/secrets/token", &secret)
+            .await
+            .ok();
+    }
+    cluster.wait_writable(0, "at-last").await;
+
+    cluster.nodes[2].start_again().await;
+    let late = &cluster.nodes[2];
+    for server in ["while-away", "at-last"] {
+        let path = format!("/api/v1/servers/{server}");
+        eventually(server, SETTLED_WITHIN, async || late.api.try_get(&path).await).await;
+    }
+    // Today's command at the released node.
+    let listed = late.cli(&["server", "list", "--status", "disabled"]).await.ok();
+    assert!(listed.contains("at-last"), "{listed}");
+}
+
+#[tokio::test]
+#[ignore = "needs the released program: make test-upgrade"]
+async fn calls_have_records_during_an_upgrade_and_can_be_long_after_it() {
+    let Some(mut ledger) = parts::script("ledger") else {
+        return;
+    };
+    let folder = tempfile::tempdir().expect("a temporary folder");
+    ledger.push(folder.path().display().to_string());
+    let booked = || {
+        let lines = std::fs::read_to_string(folder.path().join("booked"));
+        lines.expect("the server's file").lines().count()
+    };
+    let book = async |api: &Api, arguments: &Value| {
+        let request = wire::modern_call(api, "/mcp", "ledger__book", arguments);
+        Answer::of(request).await.json()["result"].take()
+    };
+    let answer_early = ["server", "set", "ledger", "--answer-within", "500ms"];
+    let mut cluster = ClusterOptions::default().program(released()).start(3).await;
+    cluster.nodes[0].add_server("ledger", &ledger).await;
+
+    // Wherever the process runs, a call from the other release reaches it.
+    let mut calls = 0;
+    for upgraded in 0..3 {
+        replace_program(&mut cluster, upgraded, None).await;
+        for node in &cluster.nodes {
+            node.wait_online("ledger").await;
+            node.wait_tools("ledger").await;
+            let result = book(&node.api, &json!({ "entry": "short" })).await;
+            assert_eq!(wire::text(&result), "booked short", "{result}");
+            calls += 1;
+        }
+        for node in &cluster.nodes {
+            eventually("a record of each call", SETTLED_WITHIN, async || {
+                let page = node.api.try_get("/api/v1/call-records?tool=book").await?;
+                (page["items"].as_array()?.len() == calls).then_some(())
+            })
+            .await;
+        }
+        if upgraded < 2 {
+            let refusal = cluster.nodes[0].cli(&answer_early).await.failed();
+            assert!(refusal.contains("upgrade all nodes first"), "{refusal}");
+        }
+    }
+    assert_eq!(booked(), calls);
+
+    for node in 0..3 {
+        wait_released(&cluster, node, &[]).await;
+    }
+    cluster.nodes[0].cli(&answer_early).await.ok();
+    let held = json!({ "entry": "long", "held": true });
+    for node in &cluster.nodes {
+        eventually("the option", SETTLED_WITHIN, async || {
+            let server = node.api.try_get("/api/v1/servers/ledger").await?;
+            server
+                .to_string()
+                .contains(r#""answer_within_ms":500"#)
+                .then_some(())
+        })
+        .await;
+        let result = book(&node.api, &held).await;
+        assert!(result["_meta"]["troupe/longCall"]["id"].is_string(), "{result}");
+    }
+    std::fs::write(folder.path().join("long.go"), "").expect("the end of the call");
+    eventually("the result", SETTLED_WITHIN, async || {
+        let result = book(&cluster.nodes[1].api, &held).await;
+        (result["content"][0]["text"] == "booked long").then_some(())
+    })
+    .await;
+    assert_eq!(booked(), calls + 1);
 }
