@@ -329,8 +329,8 @@ async fn a_released_backup_with_a_passphrase_restores_into_a_new_cluster() {
 #[tokio::test]
 #[ignore = "needs the released program: make test-upgrade"]
 async fn a_released_node_that_returns_late_reads_the_snapshot_of_upgraded_ones() {
-    // More than the log keeps behind a snapshot.
-    const WRITES: usize = 1_600;
+    // The log keeps 1,000 entries behind a snapshot, and removes 256 at a time.
+    const ENTRIES_BEHIND: u64 = 1_300;
     let options = ClusterOptions::default().environment("TROUPE_CLUSTER_SNAPSHOT_ENTRIES", "100");
     let mut cluster = options.program(released()).start(3).await;
     for node in 0..2 {
@@ -338,7 +338,9 @@ async fn a_released_node_that_returns_late_reads_the_snapshot_of_upgraded_ones()
     }
     assert_eq!(cluster.nodes[2].stop(STOPPED_WITHIN).await, Some(0));
     cluster.wait_writable(0, "while-away").await;
-    for number in 0..WRITES {
+    let position = async |of: &str| cluster.status(0).await["log"][of].as_u64().expect("a position");
+    let missed = position("last").await;
+    for number in 0..ENTRIES_BEHIND + 300 {
         let secret = json!({ "value": format!("value number {number}") });
         cluster.nodes[0]
             .api
@@ -347,6 +349,10 @@ async fn a_released_node_that_returns_late_reads_the_snapshot_of_upgraded_ones()
             .ok();
     }
     cluster.wait_writable(0, "at-last").await;
+    eventually("a snapshot far ahead of the node", SETTLED_WITHIN, async || {
+        (position("snapshot").await > missed + ENTRIES_BEHIND).then_some(())
+    })
+    .await;
 
     cluster.nodes[2].start_again().await;
     let late = &cluster.nodes[2];
