@@ -42,7 +42,10 @@ fuzz_target!(|input: (&str, &str, &str)| {
         let read = read.as_object().expect("and an object");
         assert_eq!(read.get(key).and_then(Value::as_str), Some(string));
         for (other, value) in whole.as_object().expect("it was one") {
-            assert!(other == key || read.get(other) == Some(value), "{other:?} has changed");
+            assert!(
+                other == key || read.get(other) == Some(value),
+                "{other:?} has changed"
+            );
         }
         let edits = edit::ObjectEdits {
             remove: vec![key],
