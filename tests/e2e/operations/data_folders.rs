@@ -1,9 +1,11 @@
 //! Data folders of earlier versions open and compact whole. `tests/data_folders/README.md` says how to add one.
 
+mod backup;
 mod people;
 
 use std::path::{Path, PathBuf};
 use std::process::Command;
+use std::sync::Arc;
 use std::time::Duration;
 
 use reqwest::Method;
@@ -13,24 +15,76 @@ use troupe_tests::{Api, Node, NodeOptions, eventually};
 
 const SOON: Duration = Duration::from_secs(60);
 
-/// Every archive, by the version that wrote it.
-fn archives() -> Vec<PathBuf> {
-    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("data_folders");
-    let entries = std::fs::read_dir(folder).expect("the archives").flatten();
-    let paths = entries.map(|entry| entry.path());
-    let mut archives: Vec<PathBuf> = paths
-        .filter(|path| path.extension().is_some_and(|extension| extension == "gz"))
-        .collect();
-    archives.sort();
-    assert!(!archives.is_empty(), "no archive: the test would hold nothing");
-    archives
+/// The members of `expected.json` that these tests know. Any other would go unchecked.
+const MEMBERS: [&str; 27] = [
+    "admin_key",
+    "audit_actions",
+    "audit_count",
+    "backup",
+    "browser_sessions",
+    "calls",
+    "collections",
+    "continued",
+    "documents",
+    "environment",
+    "how_to_use",
+    "keys",
+    "large_secret_chars",
+    "other_keys",
+    "questions",
+    "reads",
+    "refused_keys",
+    "requests",
+    "secret_names",
+    "secret_value",
+    "server_names",
+    "servers",
+    "stand_in_port",
+    "talks",
+    "user_key",
+    "virtual",
+    "written_by",
+];
+
+/// Makes a test for each release, and the list of them.
+macro_rules! releases {
+    ($($test:ident: $release:literal,)*) => {
+        const RELEASES: &[&str] = &[$($release),*];
+        $(
+            #[tokio::test]
+            async fn $test() {
+                opens($release).await;
+            }
+        )*
+    };
 }
 
-/// Unpacks an archive, `data/` and `expected.json`.
-fn unpack(archive: &Path, into: &Path) -> Value {
+releases! {
+    a_node_opens_the_folder_of_0_1: "0.1.0",
+    a_node_opens_the_folder_of_0_2: "0.2.0",
+    a_node_opens_the_folder_of_0_3: "0.3.0",
+    a_node_opens_the_folder_of_0_4: "0.4.0",
+}
+
+#[test]
+fn every_archive_has_a_test() {
+    for entry in std::fs::read_dir(archives()).expect("the archives") {
+        let name = entry.expect("a file").file_name();
+        if let Some(release) = name.to_string_lossy().strip_suffix(".tar.gz") {
+            assert!(RELEASES.contains(&release), "add {release} to `releases!`");
+        }
+    }
+}
+
+fn archives() -> PathBuf {
+    Path::new(env!("CARGO_MANIFEST_DIR")).join("data_folders")
+}
+
+/// Unpacks the archive of a release, and returns its `expected.json`.
+fn unpack(release: &str, into: &Path) -> Value {
     let unpacked = Command::new("tar")
         .arg("-xzpf")
-        .arg(archive)
+        .arg(archives().join(format!("{release}.tar.gz")))
         .arg("-C")
         .arg(into)
         .status();
@@ -39,33 +93,47 @@ fn unpack(archive: &Path, into: &Path) -> Value {
     serde_json::from_str(&expected).expect("JSON")
 }
 
-#[tokio::test]
-async fn a_node_opens_the_data_folder_of_every_earlier_version() {
-    for archive in archives() {
-        println!("{}", archive.display());
-        let folder = tempfile::tempdir().expect("a temporary folder");
-        let expected = unpack(&archive, folder.path());
-        // Sessions, approvals and conversations expire, so the node's clock goes on from when the archive was made.
-        let machines = Machines::new();
-        let mut options = machines.put(0, NodeOptions::default().data(folder.path().join("data")));
-        let made = std::fs::metadata(folder.path().join("expected.json")).and_then(|file| file.modified());
-        machines.set_time(0, made.expect("the time of the file"));
-        for (name, value) in expected["environment"].as_object().into_iter().flatten() {
-            options = options.environment(name, value.as_str().expect("a value"));
-        }
-        let mut node = options.create();
-        node.use_key(expected["admin_key"].as_str().expect("a key"));
-        node.start_again().await;
-        is_as_expected(&node, &expected).await;
-        node.cli(&["node", "compact"]).await.ok();
-        is_as_expected(&node, &expected).await;
-        if expected.get("reads").is_some() {
-            people::are_as_expected(&node, &expected).await;
-        }
-        takes_changes(&node, &expected).await;
+/// Options for a node with the environment and the time of the unpacked archive.
+fn options_of_then(machines: &Machines, folder: &Path, expected: &Value) -> NodeOptions {
+    let mut options = machines.put(0, NodeOptions::default());
+    // Sessions, approvals and conversations expire, so the node's clock goes on from when the archive was made.
+    let made = std::fs::metadata(folder.join("expected.json")).and_then(|file| file.modified());
+    machines.set_time(0, made.expect("the time of the file"));
+    for (name, value) in expected["environment"].as_object().into_iter().flatten() {
+        options = options.environment(name, value.as_str().expect("a value"));
+    }
+    options
+}
+
+async fn opens(release: &str) {
+    let folder = tempfile::tempdir().expect("a temporary folder");
+    let expected = unpack(release, folder.path());
+    for member in expected.as_object().expect("an object").keys() {
+        assert!(MEMBERS.contains(&member.as_str()), "nothing checks {member}");
+    }
+    // Before the node starts: after a failed probe, it would wait half a minute for the next.
+    let model_got = match expected["stand_in_port"].as_u64() {
+        Some(port) => people::serve_stand_ins(port).await,
+        None => Arc::default(),
+    };
+    let machines = Machines::new();
+    let options = options_of_then(&machines, folder.path(), &expected);
+    let mut node = options.clone().data(folder.path().join("data")).create();
+    node.use_key(expected["admin_key"].as_str().expect("a key"));
+    node.start_again().await;
+    is_as_expected(&node, &expected).await;
+    node.cli(&["node", "compact"]).await.ok();
+    is_as_expected(&node, &expected).await;
+    if expected.get("reads").is_some() {
+        people::are_as_expected(&node, &expected, &model_got).await;
+    }
+    takes_changes(&node, &expected).await;
+    node.kill().await;
+    node.start_again().await;
+    keeps_changes(&node, &expected).await;
+    if expected.get("backup").is_some() {
         node.kill().await;
-        node.start_again().await;
-        keeps_changes(&node, &expected).await;
+        backup::restores(options.start().await, folder.path(), &expected).await;
     }
 }
 
@@ -173,6 +241,11 @@ async fn documents(api: &Api, expected: &Value) {
         eventually("the document found", SOON, async || {
             let found = api.get(&format!("/api/v1/documents/search?q={query}")).await.ok();
             found.to_string().contains(id).then_some(())
+        })
+        .await;
+        eventually(&format!("the state of {document}"), SOON, async || {
+            let shown = api.get(&format!("/api/v1/documents/{id}")).await.ok();
+            (shown["status"] == document["status"] && shown["passages"] == document["passages"]).then_some(())
         })
         .await;
     }
