@@ -17,7 +17,7 @@ pub mod status;
 pub mod varint;
 
 pub use address::{Address, EntityKind};
-pub use format::ClusterFormat;
+pub use format::{ClusterFormat, FormatError};
 pub use member::{
     Epoch, Generation, KeptProcesses, Member, MemberState, Membership, NodeName, Role, is_local_only,
 };

@@ -500,7 +500,7 @@ codes! {
         "The file is not a complete backup, or a later release wrote it.",
         "Check the file with `troupe backup verify FILE`. If a later release wrote it, upgrade all nodes first.";
     WireVersionUnsupported = 8012, 409, "incompatible node version",
-        "The releases of Troupe on the two nodes are too different to work together.",
+        "The releases of Troupe on two nodes are too different to work together, or a feature needs a later release on every node.",
         "Upgrade the older node. During an upgrade, do not skip a release.";
     ClusterSettingsDiffer = 8013, 409, "cluster settings differ",
         "All nodes need the same cluster.stall_tolerance_ms, lease_ms and election_timeout_ms, but these values differ.",

@@ -9,6 +9,7 @@ use serde_json::{Value, json};
 use troupe_tests::api::{Answer, Api};
 use troupe_tests::cluster::servers::first_answer;
 use troupe_tests::cluster::{SETTLED_WITHIN, notes};
+use troupe_tests::ledger::Ledger;
 use troupe_tests::load::{Attempt, Load};
 use troupe_tests::report::figure;
 use troupe_tests::scene::{OUTLIVING, Scene};
@@ -16,11 +17,11 @@ use troupe_tests::upstream::HttpUpstream;
 use troupe_tests::{Cluster, ClusterOptions, eventually, parts, wire};
 
 const JOURNAL_SERVER: &str = env!("CARGO_BIN_EXE_journal-server");
-const RELEASED_VERSION: &str = "0.3.0";
+const RELEASED_VERSION: &str = "0.4.0";
 /// The format of the cluster while a member runs the released version.
-const RELEASED_FORMAT: u64 = 3;
+const RELEASED_FORMAT: u64 = 4;
 /// The format once all members are upgraded.
-const FORMAT: u64 = 4;
+const FORMAT: u64 = 5;
 /// A node hands over what it runs before it ends.
 const STOPPED_WITHIN: Duration = Duration::from_secs(60);
 /// Longer than a question takes on a machine with other work.
@@ -237,7 +238,7 @@ async fn a_rolling_upgrade_loses_nothing() {
 
 #[tokio::test]
 #[ignore = "needs the released program: make test-upgrade"]
-async fn stored_servers_stay_where_they_ran_and_keep_their_files() {
+async fn stored_servers_return_to_their_nodes_and_keep_their_files() {
     if parts::sandbox().is_none() {
         return;
     }
@@ -250,7 +251,8 @@ async fn stored_servers_stay_where_they_ran_and_keep_their_files() {
         ("stored-home", vec!["--sandbox"]),
         ("stored-path", vec!["--allow-write", writable]),
     ];
-    let mut cluster = ClusterOptions::default().program(released()).start(3).await;
+    let options = ClusterOptions::default().environment("TROUPE_UPSTREAM_MOVE_BACK_AFTER_MS", "0");
+    let mut cluster = options.program(released()).start(3).await;
     cluster
         .explained(async |cluster: &mut Cluster| {
             let (api, mut places) = (cluster.nodes[0].api.clone(), Vec::new());
@@ -261,27 +263,30 @@ async fn stored_servers_stay_where_they_ran_and_keep_their_files() {
                 places.push((*name, cluster.owner(name).await));
             }
             notes::write(&api, "stored-home", "from before").await;
+            let is_bound = |placement: &Value| placement["bound_by"].is_string();
+            cluster.wait_placement("stored-path", "bound", is_bound).await;
 
-            for node in 0..3 {
-                replace_program(cluster, node, None).await;
+            // Each server that can move leaves its node for the other release, and returns.
+            for upgraded in 0..3 {
+                replace_program(cluster, upgraded, None).await;
+                for (name, node) in &places {
+                    cluster.wait_placed_on(name, *node).await;
+                }
+                assert_eq!(
+                    first_answer(&api, "stored-home", "read", &json!({})).await,
+                    "from before"
+                );
             }
             for node in 0..3 {
                 wait_released(cluster, node, &[]).await;
             }
             for (name, node) in places {
                 let placement = cluster.wait_placed_on(name, node).await;
-                assert!(placement["bound_by"].is_null(), "{name}: {placement}");
+                assert_eq!(is_bound(&placement), name == "stored-path", "{name}: {placement}");
                 first_answer(&api, name, "work", &json!({})).await;
                 assert_eq!(cluster.owner(name).await, node, "the process of {name}");
             }
-            assert_eq!(notes::call(&api, "stored-home", "read").await, "from before");
-            let owner = cluster.node_of("stored-path").await;
-            let warning = cluster
-                .wait_warning(owner, "server_files_local", "stored-path")
-                .await;
-            assert!(warning.contains("--on"), "{warning}");
 
-            // From now on the home belongs to the cluster.
             let target = Cluster::name((cluster.node_of("stored-home").await + 1) % 3);
             cluster.nodes[0]
                 .cli(&["server", "move", "stored-home", &target])
@@ -368,14 +373,8 @@ async fn a_released_node_that_returns_late_reads_the_snapshot_of_upgraded_ones()
 #[tokio::test]
 #[ignore = "needs the released program: make test-upgrade"]
 async fn calls_have_records_during_an_upgrade_and_can_be_long_after_it() {
-    let Some(mut ledger) = parts::script("ledger") else {
+    let Some(ledger) = Ledger::new() else {
         return;
-    };
-    let folder = tempfile::tempdir().expect("a temporary folder");
-    ledger.push(folder.path().display().to_string());
-    let booked = || {
-        let lines = std::fs::read_to_string(folder.path().join("booked"));
-        lines.expect("the server's file").lines().count()
     };
     let book = async |api: &Api, arguments: &Value| {
         let request = wire::modern_call(api, "/mcp", "ledger__book", arguments);
@@ -383,7 +382,7 @@ async fn calls_have_records_during_an_upgrade_and_can_be_long_after_it() {
     };
     let answer_early = ["server", "set", "ledger", "--answer-within", "500ms"];
     let mut cluster = ClusterOptions::default().program(released()).start(3).await;
-    cluster.nodes[0].add_server("ledger", &ledger).await;
+    cluster.nodes[0].add_server("ledger", &ledger.command).await;
 
     // Wherever the process runs, a call from the other release reaches it.
     let mut calls = 0;
@@ -403,12 +402,8 @@ async fn calls_have_records_during_an_upgrade_and_can_be_long_after_it() {
             })
             .await;
         }
-        if upgraded < 2 {
-            let refusal = cluster.nodes[0].cli(&answer_early).await.failed();
-            assert!(refusal.contains("upgrade all nodes first"), "{refusal}");
-        }
     }
-    assert_eq!(booked(), calls);
+    assert_eq!(ledger.lines("booked").len(), calls);
 
     for node in 0..3 {
         wait_released(&cluster, node, &[]).await;
@@ -427,11 +422,11 @@ async fn calls_have_records_during_an_upgrade_and_can_be_long_after_it() {
         let result = book(&node.api, &held).await;
         assert!(result["_meta"]["troupe/longCall"]["id"].is_string(), "{result}");
     }
-    std::fs::write(folder.path().join("long.go"), "").expect("the end of the call");
+    ledger.release("long");
     eventually("the result", SETTLED_WITHIN, async || {
         let result = book(&cluster.nodes[1].api, &held).await;
         (result["content"][0]["text"] == "booked long").then_some(())
     })
     .await;
-    assert_eq!(booked(), calls + 1);
+    assert_eq!(ledger.lines("booked").len(), calls + 1);
 }

@@ -22,6 +22,7 @@
 //! - [`catalog_file`]: the catalogue that the user of a benchmark provides
 //! - [`journal`], [`upstream`]: servers of the harness's own: one that writes down its life, one that outlives nodes;
 //!   [`server`]: programs of others; [`issue_tracker`]: a stand-in for a service at which each person has an account
+//! - [`ledger`]: a server that holds calls, and lists those that it saw
 //! - [`events`]: event streams, read by hand; [`files`]: documents, good and bad
 //! - [`process`]: CPU time, memory and state of a process; signals
 //! - [`registries`]: stand-ins for the MCP registry, npm and PyPI
@@ -46,6 +47,7 @@ pub mod forward;
 pub mod history;
 pub mod issue_tracker;
 pub mod journal;
+pub mod ledger;
 pub mod load;
 pub mod machine;
 pub mod mcp;

@@ -171,8 +171,6 @@ class ControlPlane(ExitStack):
         folder = str(Path(self.variables(pod)["TROUPE_CONFIG"]).parent)
         [name] = [mount["name"] for mount in pod["spec"]["containers"][0]["volumeMounts"] if mount["mountPath"] == folder]
         [volume] = [volume for volume in pod["spec"]["volumes"] if volume["name"] == name]
-        if "configMap" in volume:
-            return self.config_map(pod, volume["configMap"]["name"])["cluster.toml"]
         [item] = [item for item in volume["downwardAPI"]["items"] if item["path"] == "cluster.toml"]
         return field(pod, item)
 

@@ -11,7 +11,6 @@ from control_plane import CACHE, MACHINES, ZONE, ControlPlane
 
 ROOT = Path(__file__).resolve().parents[2]
 CHART = "deploy/kubernetes/troupe"
-RELEASED_CHART = "docs/kubernetes/troupe"
 GOOD, FAULTY = '[log]\nformat = "json"\n', '[log]\nformt = "json"\n'
 PROXY = "TROUPE_UPSTREAM_SANDBOX_PROXY"
 DIGEST = "sha256:" + "0" * 64
@@ -173,7 +172,7 @@ def scaling_restarts_no_pod_and_keeps_the_volumes(release: Release) -> None:
 
 
 def the_released_chart_is_upgraded_and_restored(release: Release) -> None:
-    release.apply({"settings": GOOD}, chart=release.plane.folder / RELEASED_CHART)
+    release.apply({"settings": GOOD}, chart=release.plane.folder / CHART)
     release.rolled_out()
     secret, claims = release.get("secrets/troupe-join")["data"], ids(release.get("persistentvolumeclaims")["items"])
     assert "troupe-check-settings" in release.apply({"settings": FAULTY}, "--reuse-values", fails=True)
@@ -182,8 +181,6 @@ def the_released_chart_is_upgraded_and_restored(release: Release) -> None:
     release.replace("troupe-2")
     for pod in release.rolled_out():
         assert release.plane.settings(pod) == GOOD and files_mount(pod)
-    release.apply({"settings": GOOD})
-    assert "troupe" not in release.names("configmaps"), "no pod needs the former ConfigMap"
     release.helm("rollback", "troupe", "1")
     assert [release.plane.settings(pod) for pod in release.rolled_out()] == [GOOD] * 3
     assert release.get("secrets/troupe-join")["data"] == secret
@@ -196,7 +193,7 @@ def main() -> None:
     parser.add_argument("released", help="commit of the last release")
     arguments = parser.parse_args()
     with ControlPlane(arguments.troupe.resolve()) as plane:
-        archive = subprocess.run(["git", "archive", arguments.released, RELEASED_CHART], cwd=ROOT, check=True, stdout=subprocess.PIPE)
+        archive = subprocess.run(["git", "archive", arguments.released, CHART], cwd=ROOT, check=True, stdout=subprocess.PIPE)
         subprocess.run(["tar", "x"], cwd=plane.folder, input=archive.stdout, check=True)
         plane.start()
         new, old = Release(plane, "new"), Release(plane, "old")

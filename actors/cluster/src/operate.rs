@@ -98,7 +98,6 @@ impl ClusterHandle {
             let within = Deadline::within((deadline.remaining() / 2).min(FINISH_WITHIN_MAX));
             let finished = self.ask_node::<_, bool>(node, ObserveTopic::FINISH_WORK, &(), within);
             if let Err(error) = finished.await {
-                // The work takes longer, or the node has an earlier release.
                 tracing::debug!(%node, %error, "draining a node before all of its running work has finished");
             }
         }
@@ -293,7 +292,6 @@ impl ClusterHandle {
             let within = Deadline::within((deadline.remaining() / 2).min(FINISH_WITHIN_MAX));
             let finished = self.ask_node::<_, bool>(node, ObserveTopic::FINISH_REQUESTS, &(), within);
             if let Err(error) = finished.await {
-                // The requests take longer, or the node has an earlier release.
                 tracing::debug!(%node, %error, "removing a node before all forwarded requests have been answered");
             }
         }

@@ -5,13 +5,16 @@
 //! [`Membership::format`](super::Membership::format). The format of a member follows from the version of its program, which
 //! every release has announced since the first; so all nodes derive the same number from the same membership.
 //!
-//! To add something that an earlier release cannot read: raise [`ClusterFormat::CURRENT`], name the first release in
-//! [`ClusterFormat::of_release`], and compare with the new number where it is written or sent.
+//! To add something that the previous release cannot read, call `format.require(ClusterFormat::V5, "the feature")?` before it is
+//! written or sent. Pass its [`FormatError`] on; a feature needs no error of its own. What [`ClusterFormat::OLDEST_PEER`] has
+//! needs no check, because no earlier node gets a link.
 
 use std::fmt;
 
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
+
+use crate::error::{Code, Coded};
 
 /// The format that a node or a cluster can read and write.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize, ToSchema)]
@@ -28,11 +31,13 @@ impl ClusterFormat {
     pub const V3: Self = Self(3);
     /// The format of release 0.4: labels of nodes, placements of servers, and copies of their files.
     pub const V4: Self = Self(4);
+    /// The format of release 0.5.
+    pub const V5: Self = Self(5);
     /// The newest format that this program understands.
-    pub const CURRENT: Self = Self::V4;
+    pub const CURRENT: Self = Self::V5;
     /// The oldest format of a node that may run beside this program. A membership names earlier ones until the nodes of an old data
     /// folder have announced their new version.
-    pub const OLDEST_PEER: Self = Self::V3;
+    pub const OLDEST_PEER: Self = Self::V4;
 
     /// The newest format that a release understands, limited to [`CURRENT`](Self::CURRENT). A version that is not a number
     /// counts as the first release, so that nothing new is sent to an unknown program.
@@ -44,8 +49,41 @@ impl ClusterFormat {
             (Some(0), Some(0 | 1)) | (None, _) | (_, None) => Self::V1,
             (Some(0), Some(2)) => Self::V2,
             (Some(0), Some(3)) => Self::V3,
-            _ => Self::V4,
+            (Some(0), Some(4)) => Self::V4,
+            _ => Self::V5,
         }
+    }
+
+    /// The first release that understands this format, such as `0.4`.
+    pub fn first_release(self) -> String {
+        format!("0.{}", self.0)
+    }
+
+    /// Checks that a cluster of this format may use a feature. `feature` is the subject of the error's sentence.
+    ///
+    /// # Errors
+    /// While a member does not understand the format `needed`.
+    pub fn require(self, needed: Self, feature: &'static str) -> Result<(), FormatError> {
+        if self < needed {
+            return Err(FormatError { feature, needed });
+        }
+        Ok(())
+    }
+}
+
+/// A feature needs a format that some members do not understand.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
+#[error("{feature} needs release {} or later on every node; upgrade all nodes first", needed.first_release())]
+pub struct FormatError {
+    /// What was refused.
+    pub feature: &'static str,
+    /// The first format that has the feature.
+    pub needed: ClusterFormat,
+}
+
+impl Coded for FormatError {
+    fn code(&self) -> Code {
+        Code::WireVersionUnsupported
     }
 }
 
@@ -65,6 +103,7 @@ impl fmt::Display for ClusterFormat {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::error::Problem;
 
     #[test]
     fn releases_map_to_formats() {
@@ -75,13 +114,35 @@ mod tests {
             ("0.2.0-rc.1", ClusterFormat::V2),
             ("0.3.0", ClusterFormat::V3),
             ("0.4.0", ClusterFormat::V4),
-            ("0.10.3", ClusterFormat::V4),
-            ("1.0.0", ClusterFormat::V4),
+            ("0.5.0", ClusterFormat::V5),
+            ("0.10.3", ClusterFormat::V5),
+            ("1.0.0", ClusterFormat::V5),
             ("", ClusterFormat::V1),
             ("unknown", ClusterFormat::V1),
         ] {
             assert_eq!(ClusterFormat::of_release(version), format, "{version}");
         }
+    }
+
+    #[test]
+    fn each_format_names_its_first_release() {
+        for format in (1..=ClusterFormat::CURRENT.0).map(ClusterFormat) {
+            assert_eq!(ClusterFormat::of_release(&format.first_release()), format);
+        }
+    }
+
+    #[test]
+    fn a_feature_is_refused_until_the_cluster_has_its_format() {
+        assert_eq!(ClusterFormat::V5.require(ClusterFormat::V5, "`option`"), Ok(()));
+        assert_eq!(ClusterFormat::V5.require(ClusterFormat::V4, "`option`"), Ok(()));
+        let refused = ClusterFormat::V4.require(ClusterFormat::V5, "`option`");
+        assert_eq!(
+            refused.map_err(|error| Problem::from(&error).to_string()),
+            Err(
+                "T8012: `option` needs release 0.5 or later on every node; upgrade all nodes first"
+                    .to_owned()
+            )
+        );
     }
 
     #[test]

@@ -43,6 +43,9 @@ pub struct Hello {
     /// Lease settings of the node; absent if an earlier release does not send them.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub timing: Option<ClusterTiming>,
+    /// Version of the node's program. Releases before 0.5 send none.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub version: Option<String>,
 }
 
 /// The settings that must be the same on all nodes. A node uses its own values to determine when the lease of another

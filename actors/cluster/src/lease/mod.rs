@@ -16,7 +16,7 @@
 //! that answers, and was sent before this voter got it. (A round among former voters was sent before the new leader learnt of the
 //! present ones.) So no such round is later than the latest of these answers, and one lease after that, all earlier leases have
 //! ended. The leader takes the earlier of the two ends, as each is safe by itself. A restarted node answers with its start at the
-//! earliest. Nodes of 0.3 do not answer; without a majority of answers, the first rule stands.
+//! earliest. Without a majority of answers, the first rule stands.
 //!
 //! A node that holds a lease acts for what it owned at each epoch it has seen since the last *cleared* one. With each
 //! renewal it says up to which epoch it has *settled*, that is, given up what it does not own. The leader clears the
@@ -68,7 +68,7 @@ pub(crate) use witness::serve as serve_leaders;
 pub struct LeaseTiming {
     /// From when the leader sent what a majority confirmed to the end of the lease.
     pub lasts: Duration,
-    /// The same while a member has a release without a stall tolerance, which waits only this long for the leases of other leaders.
+    /// The same while the membership names a release before 0.3. A leader of 0.4 then waits only this long for the leases of others.
     pub lasts_before_v3: Duration,
     /// What a node may take to stop when its lease has ended, and clocks may differ in speed meanwhile.
     pub grace: Duration,

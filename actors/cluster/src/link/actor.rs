@@ -240,9 +240,9 @@ impl Links {
             self.ended(connection, ctx);
         }
         // One that came in while this node knew less than now.
-        for node in live.keys() {
-            if let Err(refusal) = self.shared.let_in(*node) {
-                self.cut(*node, &refusal.detail);
+        for (node, connection) in live.iter() {
+            if let Err(refusal) = self.shared.let_link(connection.agreement()) {
+                self.cut(*node, &handshake::HandshakeError::Refused(refusal).to_string());
             }
         }
         self.shared.sweep();

@@ -20,7 +20,7 @@ use super::port::Proof;
 use super::session::{self, SessionStart};
 use super::settings::HANDSHAKE_WITHIN;
 use super::shared::{LinkManagerState, SessionParent};
-use super::state::{compare_timing, negotiate};
+use super::state::{check_version, compare_timing, negotiate};
 use crate::identity::{
     EnrolError, Protocol, answer_applicant, answer_meeting_as_member, node_of, server_name,
 };
@@ -236,19 +236,22 @@ fn agree(
             certified,
         });
     }
-    shared.let_in(certified).map_err(HandshakeError::Refused)?;
     let wire_version = negotiate(shared.settings.wire_versions, theirs).map_err(HandshakeError::Refused)?;
-    compare_timing(shared.settings.timing, theirs).map_err(HandshakeError::Refused)?;
-    Ok(Agreement {
+    let agreement = Agreement {
         peer: PeerStart {
             node: theirs.node,
             generation: theirs.generation,
             instance: theirs.instance,
         },
         wire_version,
+        has_named_version: theirs.version.is_some(),
         own_key: own.key,
         peer_key: theirs.key,
-    })
+    };
+    shared.let_link(&agreement).map_err(HandshakeError::Refused)?;
+    check_version(theirs).map_err(HandshakeError::Refused)?;
+    compare_timing(shared.settings.timing, theirs).map_err(HandshakeError::Refused)?;
+    Ok(agreement)
 }
 
 /// Gives the stream to a session.

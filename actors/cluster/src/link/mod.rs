@@ -55,6 +55,7 @@ pub use messages::{Gate, HttpStream, LinkEvent, LinksHandle, NodeStream, Peer};
 pub use port::NodePort;
 pub use service::{LinkContext, LinkService, Service};
 pub use settings::LinkSettings;
+pub(crate) use state::old_release;
 pub use stream::{LinkStream, PartSender, StreamItem};
 
 use actor::Links;

@@ -21,6 +21,8 @@ pub struct LinkSettings {
     pub wire_versions: (u16, u16),
     /// What peers must have alike, if anything.
     pub timing: Option<ClusterTiming>,
+    /// The version of the program, as the hello names it.
+    pub version: Option<String>,
 }
 
 impl Default for LinkSettings {
@@ -33,6 +35,7 @@ impl Default for LinkSettings {
             redial_ms_max: 2_000,
             wire_versions: (WIRE_VERSION_MIN, WIRE_VERSION_MAX),
             timing: None,
+            version: Some(env!("CARGO_PKG_VERSION").to_owned()),
         }
     }
 }

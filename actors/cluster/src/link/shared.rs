@@ -12,7 +12,7 @@ use troupe_protocol::cluster::{LinkState, LinkStatus};
 use troupe_protocol::id::NodeId;
 
 use super::actor::LinksMessage;
-use super::connection::{Connection, PeerStart};
+use super::connection::{Agreement, Connection, PeerStart};
 use super::error::ServiceError;
 use super::messages::{Gate, HttpStream, LinkEvent, Peer};
 use super::service::{LinkService, SERVICES_MAX, Service};
@@ -145,6 +145,16 @@ impl LinkManagerState {
         }
     }
 
+    /// Whether a node may have a link, or keep it: the gate learns more while the link is open.
+    pub(super) fn let_link(&self, agreement: &Agreement) -> Result<(), ServiceError> {
+        let peer = agreement.peer;
+        self.let_in(peer.node)?;
+        match self.gate.read().as_ref() {
+            Some(gate) if !agreement.has_named_version => gate.check_release(peer.node, peer.generation),
+            _ => Ok(()),
+        }
+    }
+
     /// The connection whose batches carry this key.
     pub(super) fn by_key(&self, key: u64) -> Option<Arc<Connection>> {
         self.by_key.read().get(&key).cloned()
@@ -182,6 +192,7 @@ impl LinkManagerState {
             dispatcher: ground.dispatcher,
             key: fastrand::u64(1..),
             timing: self.settings.timing,
+            version: self.settings.version.clone(),
         }
     }
 

@@ -1,8 +1,10 @@
 //! Which links there should be, and which nodes may have one. Without I/O.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::fmt::Display;
 use std::time::Duration;
 
+use troupe_protocol::cluster::ClusterFormat;
 use troupe_protocol::cluster::frame::{ClusterTiming, Hello, common_version};
 use troupe_protocol::error::Code;
 use troupe_protocol::id::NodeId;
@@ -237,8 +239,32 @@ pub(super) fn negotiate(ours: (u16, u16), hello: &Hello) -> Result<u16, ServiceE
     })
 }
 
+/// The refusal of a node from before [`ClusterFormat::OLDEST_PEER`]. It would ignore restrictions that this node stores.
+pub(crate) fn old_release(node: impl Display, release: &str) -> ServiceError {
+    let detail = format!(
+        "node {node} has release {release}, which cannot work beside release {}. Upgrade all nodes to {} first, or stop \
+         all nodes and upgrade them together",
+        env!("CARGO_PKG_VERSION"),
+        ClusterFormat::OLDEST_PEER.first_release()
+    );
+    ServiceError::new(Code::WireVersionUnsupported, detail)
+}
+
+/// Checks the version that a hello names.
+///
+/// # Errors
+/// When that release is too old.
+pub(super) fn check_version(hello: &Hello) -> Result<(), ServiceError> {
+    if let Some(version) = &hello.version
+        && ClusterFormat::of_release(version) < ClusterFormat::OLDEST_PEER
+    {
+        return Err(old_release(hello.node, version));
+    }
+    Ok(())
+}
+
 /// Refuses a peer whose times differ: neither could tell when a lease that the other gave is over. Also refuses a
-/// release before 0.3, whose hello has no stall tolerance: it would ignore restrictions that this node stores.
+/// release before 0.3, whose hello has no stall tolerance.
 ///
 /// # Errors
 /// When they differ.
@@ -246,13 +272,7 @@ pub(super) fn compare_timing(ours: Option<ClusterTiming>, hello: &Hello) -> Resu
     let tolerance = |timing: Option<ClusterTiming>| timing?.stall_tolerance_ms;
     match (ours, hello.timing) {
         (ours, theirs) if tolerance(ours).is_some() && tolerance(theirs).is_none() => {
-            let detail = format!(
-                "node {} runs a release before 0.3, which cannot work beside release {}. Upgrade all nodes to \
-                 0.3 first",
-                hello.node,
-                env!("CARGO_PKG_VERSION")
-            );
-            Err(ServiceError::new(Code::WireVersionUnsupported, detail))
+            Err(old_release(hello.node, "0.2 or earlier"))
         }
         (Some(ours), Some(theirs)) if ours != theirs => {
             let detail = format!(
@@ -313,7 +333,20 @@ mod tests {
             dispatcher: 1,
             key: 1,
             timing: None,
+            version: None,
         }
+    }
+
+    #[test]
+    fn a_hello_may_name_no_release_before_the_previous_one() {
+        let naming = |version: &str| Hello {
+            version: Some(version.to_owned()),
+            ..hello(4, 1, 1)
+        };
+        check_version(&hello(4, 1, 1)).unwrap();
+        check_version(&naming("0.4.0")).unwrap();
+        let refused = check_version(&naming("0.3.0")).unwrap_err();
+        assert_eq!(refused.code, Code::WireVersionUnsupported);
     }
 
     fn state() -> LinksState {

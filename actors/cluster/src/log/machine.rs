@@ -249,11 +249,6 @@ impl Machine {
         self.shared.lock().digests.latest()
     }
 
-    /// The format that all members can read. Blocks while entries are applied.
-    fn format(&self) -> ClusterFormat {
-        self.inner.lock().format
-    }
-
     /// Compares the digest of another node.
     pub(super) fn compare(&self, theirs: Digest) -> Comparison {
         self.shared.lock().digests.compare(theirs)
@@ -264,7 +259,7 @@ impl Machine {
         let machine = self.clone();
         let copied = tokio::task::spawn_blocking(move || {
             let (meta, state) = machine.behold();
-            let file = machine.snapshots.copy(&meta, state?, machine.format())?;
+            let file = machine.snapshots.copy(&meta, state?)?;
             Ok((meta, file))
         });
         copied.await?

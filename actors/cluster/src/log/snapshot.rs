@@ -6,10 +6,11 @@
 //! Except while one is installed: as soon as openraft knows of it, the entries that it stands for may be gone from the log.
 //! So it is first kept durably, as `cluster/log/installing`, and what a kill has interrupted is done at the next start.
 //!
-//! The file is an [image](super::image). Since format 4 it is compressed with gzip, because it repeats the whole store on the disk.
+//! The file is an [image](super::image). It is compressed with gzip, because it repeats the whole store on the disk.
+//! Files from before format 4 are not compressed, and are read too.
 
 use std::fs::{self, File, OpenOptions};
-use std::io::{BufRead, BufReader, BufWriter, Read, Write};
+use std::io::{BufRead, BufReader, Read, Write};
 use std::os::unix::fs::{FileExt, OpenOptionsExt};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -18,7 +19,6 @@ use flate2::Compression;
 use flate2::bufread::MultiGzDecoder;
 use flate2::write::GzEncoder;
 use parking_lot::Mutex;
-use troupe_protocol::cluster::ClusterFormat;
 use troupe_protocol::wire;
 use troupe_store::replicated::ReplicatedSnapshot;
 use troupe_store::{StoreError, files};
@@ -119,9 +119,8 @@ impl Snapshots {
         &self,
         meta: SnapshotMeta,
         state: ReplicatedSnapshot,
-        format: ClusterFormat,
     ) -> Result<Snapshot, SnapshotError> {
-        let unfinished = self.copy(&meta, state, format)?;
+        let unfinished = self.copy(&meta, state)?;
         self.adopt(meta, unfinished)
     }
 
@@ -130,10 +129,9 @@ impl Snapshots {
         &self,
         meta: &SnapshotMeta,
         state: ReplicatedSnapshot,
-        format: ClusterFormat,
     ) -> Result<SnapshotFile, SnapshotError> {
         let file = self.begin()?;
-        match file.write(meta, state, format) {
+        match file.write(meta, state) {
             Ok(state_bytes) => Ok(SnapshotFile { state_bytes, ..file }),
             Err(error) => {
                 file.discard();
@@ -271,16 +269,8 @@ impl SnapshotFile {
         ImageReader::begin(image).map_err(|error| self.at(error))
     }
 
-    /// Fills an empty file so that all members of a cluster with this format can read it. Returns the size of the state.
-    fn write(
-        &self,
-        meta: &SnapshotMeta,
-        state: ReplicatedSnapshot,
-        format: ClusterFormat,
-    ) -> Result<u64, SnapshotError> {
-        if format < ClusterFormat::V4 {
-            return self.write_image(&mut BufWriter::new(self.file.as_ref()), meta, state);
-        }
+    /// Fills an empty file. Returns the size of the state.
+    fn write(&self, meta: &SnapshotMeta, state: ReplicatedSnapshot) -> Result<u64, SnapshotError> {
         let mut compressed = GzEncoder::new(self.file.as_ref(), Compression::fast());
         let state_bytes = self.write_image(&mut compressed, meta, state)?;
         compressed.finish().map_err(|error| self.at(error.into()))?;

@@ -21,8 +21,8 @@ use serde::de::DeserializeOwned;
 use serde_json::{Map, Value};
 
 const ADVICE: &str = "Nodes of two releases run side by side and decode these bytes by position. \
-    Leave existing fields and variants as they are. Add a variant at the end of an enum, and send or write it only while \
-    `membership.format()` is at least the ClusterFormat of this release";
+    Leave existing fields and variants as they are. Add a variant at the end of an enum, and send or write it only after \
+    `membership.format().require(…)` with the ClusterFormat of this release";
 
 /// Types of one module, held to the file of that name.
 pub struct Pinned {

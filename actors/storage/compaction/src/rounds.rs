@@ -16,7 +16,6 @@ use troupe_runtime::Deadline;
 
 use crate::work::{Compactor, now};
 
-/// Nodes of release 0.3 refuse it.
 const TOPIC: ObserveTopic = ObserveTopic::new("compaction");
 const TURN_WITHIN: Duration = Duration::from_hours(1);
 const ROUND_WITHIN: Duration = Duration::from_hours(12);

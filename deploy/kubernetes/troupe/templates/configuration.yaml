@@ -1,21 +1,4 @@
 {{- $name := include "troupe.name" . }}
-{{- /* Pods of chart 0.3 mount their settings from a ConfigMap. It stays unchanged until an upgrade finds none of these pods. */}}
-{{- with $former := lookup "v1" "ConfigMap" .Release.Namespace $name }}
-{{- $isMounted := false }}
-{{- range (lookup "v1" "Pod" $.Release.Namespace "").items }}
-{{- range .spec.volumes }}
-{{- if and (eq .name "settings") (eq (dig "configMap" "name" "" .) $name) }}{{ $isMounted = true }}{{ end }}
-{{- end }}
-{{- end }}
-{{- if $isMounted }}
-apiVersion: v1
-kind: ConfigMap
-metadata:
-  name: {{ $name }}
-  labels: {{- include "troupe.labels" $ | nindent 4 }}
-data: {{ toJson $former.data }}
-{{- end }}
-{{- end }}
 {{- with .Values.setup }}
 ---
 apiVersion: v1

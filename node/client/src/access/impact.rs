@@ -13,7 +13,7 @@ use crate::prompt::{ask_yes, has_terminal};
 
 /// The node's answer to a change that is not made yet.
 pub struct Preview {
-    /// `None` if the node runs an earlier release.
+    /// `None` if the node has refused the preview.
     impact: Option<AccessImpact>,
     /// Whether the change is about a rule that requires approval, which neither opens nor closes anything.
     is_about_approval: bool,
@@ -76,7 +76,7 @@ impl Preview {
     }
 }
 
-/// The default for new servers. Earlier releases have none: their servers are open.
+/// The default for new servers; open if the node does not tell it.
 pub async fn read_default(client: &Client) -> AccessDefault {
     let answer = client.get(&["access", "default"], &[]).await.ok();
     answer

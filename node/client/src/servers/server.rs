@@ -22,7 +22,6 @@ use std::{collections::BTreeMap, fmt::Write, io::Read, process::ExitCode, time::
 use clap::{Args, Subcommand};
 use serde_json::{Value, json};
 use troupe_protocol::{
-    error::Code,
     health::{HealthReport, HealthStatus, TestReport},
     server::{Accounts, NewServer, OpenApiSource, ServerDetail, Sharing, TransportKind},
     text::escaped,
@@ -555,21 +554,13 @@ async fn list(client: &Client, args: ListArgs, output: Output) -> Result<ExitCod
     let mut query = vec![("limit", args.limit.to_string())];
     query.extend(args.search.map(|search| ("search", search)));
     query.extend(args.sort.map(|sort| ("sort", sort)));
-    let has_status = args.status.as_ref().is_some_and(|status| status != "failing");
     match args.status {
+        Some(status) if status == "failing" => query.push(("failing", "true".to_owned())),
         // A failing server passes its health checks, but is not listed as online.
-        Some(status) if has_status => query.extend([("status", status), ("failing", "false".to_owned())]),
-        Some(_) => query.push(("failing", "true".to_owned())),
+        Some(status) => query.extend([("status", status), ("failing", "false".to_owned())]),
         None => {}
     }
-    let page = match client.get(&["servers"], &query).await {
-        // A node of release 0.3 refuses `failing`, and has no such servers.
-        Err(error) if has_status && error.has_code(Code::InvalidField) => {
-            query.retain(|(name, _)| *name != "failing");
-            client.get(&["servers"], &query).await?
-        }
-        page => page?,
-    };
+    let page = client.get(&["servers"], &query).await?;
     output.show(page, list_in_words)?;
     Ok(ExitCode::SUCCESS)
 }

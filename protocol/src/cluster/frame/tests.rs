@@ -170,6 +170,7 @@ fn hellos_are_pinned() {
             election_timeout_ms: 300,
             stall_tolerance_ms: None,
         }),
+        version: None,
     };
     let text = "{\"wire_min\":1,\"wire_max\":2,\"node\":\"01ARZ3NDEKTSV4RRFFQ69G5FAV\",\"generation\":3,\
                 \"instance\":4,\"dispatcher\":5,\"key\":6,\
@@ -193,4 +194,7 @@ fn hellos_are_pinned() {
     }
     let later = text.replace("\"key\"", "\"new\":[1],\"key\"");
     assert_eq!(serde_json::from_str::<Hello>(&later).unwrap(), hello);
+    let named = text.replace("\"key\"", "\"version\":\"0.5.0\",\"key\"");
+    let named: Hello = serde_json::from_str(&named).unwrap();
+    assert_eq!(named.version.as_deref(), Some("0.5.0"));
 }

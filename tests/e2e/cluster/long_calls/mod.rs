@@ -2,7 +2,7 @@
 //! file says how often a call was made.
 //!
 //! # Layout
-//! - here: three nodes with the server; [`ledger`]: the server; [`caller`]: a client
+//! - here: three nodes with the server; [`caller`]: a client
 //! - [`sdks`]: the official SDKs with a short timeout
 //! - [`joining`]: which calls are one, and whose they are; [`tasks`]: long calls as tasks
 //! - [`kills`]: the loss of a node; [`approvals`]: calls that wait for approval; [`removals`]: of a user or a server
@@ -13,7 +13,6 @@ mod approvals;
 mod caller;
 mod joining;
 mod kills;
-mod ledger;
 mod random_kills;
 mod removals;
 mod restores;
@@ -23,10 +22,10 @@ mod tasks;
 
 use serde_json::{Value, json};
 use troupe_tests::cluster::SETTLED_WITHIN;
+use troupe_tests::ledger::Ledger;
 use troupe_tests::{Api, Cluster, ClusterOptions, eventually};
 
 use caller::{Caller, OWN_CALLS};
-use ledger::Ledger;
 
 /// Answered early after half a second.
 const BOOK: &str = "ledger__book";

@@ -99,7 +99,7 @@ impl Builder {
             };
             self.meta = meta.clone();
             let machine = self.machine.clone();
-            let build = move || machine.snapshots.build(meta, state?, machine.format());
+            let build = move || machine.snapshots.build(meta, state?);
             match tokio::task::spawn_blocking(build).await? {
                 Err(SnapshotError::Store(StoreError::Overtaken { reason })) => {
                     tracing::warn!(reason, "recreating the log's snapshot");

@@ -1,6 +1,8 @@
 //! The file of a snapshot.
 
-use troupe_protocol::cluster::ClusterFormat;
+use std::io::Read;
+
+use flate2::read::GzDecoder;
 use troupe_store::replicated::LogIndex;
 use troupe_store::{RecordBatch, Store};
 
@@ -9,7 +11,7 @@ use super::super::raft::SnapshotMeta;
 use super::super::snapshot::Snapshots;
 
 #[test]
-fn a_snapshot_is_compressed_once_all_members_can_read_that() {
+fn a_snapshot_is_compressed_and_a_plain_one_is_read_too() {
     let folder = tempfile::tempdir().unwrap();
     let store = Store::open(folder.path()).unwrap();
     let (tree, state) = (store.replicated::<String>("notes", 1), store.replicated_state());
@@ -23,18 +25,24 @@ fn a_snapshot_is_compressed_once_all_members_can_read_that() {
 
     let path = folder.path().join("cluster/log/snapshot");
     let open = || Snapshots::open(folder.path(), None).unwrap();
-    let file_of = |format| {
-        let snapshots = open();
-        let built = snapshots.build(SnapshotMeta::default(), state.snapshot().unwrap(), format);
-        built.unwrap();
-        for snapshots in [snapshots, open()] {
-            let mut chunks = snapshots.current().unwrap().snapshot.chunks().unwrap();
-            assert_eq!(chunks.next_chunk().unwrap().unwrap(), records);
-            assert_eq!(snapshots.current_bytes(), records.len() as u64);
-        }
-        std::fs::read(&path).unwrap()
+    let assert_is_read = |snapshots: Snapshots| {
+        let mut chunks = snapshots.current().unwrap().snapshot.chunks().unwrap();
+        assert_eq!(chunks.next_chunk().unwrap().unwrap(), records);
+        assert_eq!(snapshots.current_bytes(), records.len() as u64);
     };
-    let (plain, compressed) = (file_of(ClusterFormat::V3), file_of(ClusterFormat::V4));
+    let snapshots = open();
+    let built = snapshots.build(SnapshotMeta::default(), state.snapshot().unwrap());
+    built.unwrap();
+    assert_is_read(snapshots);
+    assert_is_read(open());
+
+    let compressed = std::fs::read(&path).unwrap();
+    let mut plain = Vec::new();
+    GzDecoder::new(compressed.as_slice())
+        .read_to_end(&mut plain)
+        .unwrap();
+    std::fs::write(&path, &plain).unwrap();
+    assert_is_read(open());
     ImageReader::begin(plain.as_slice()).unwrap().verify().unwrap();
     assert!(compressed.len() < plain.len() / 4, "{} bytes", compressed.len());
 

@@ -57,7 +57,7 @@ impl Store {
         Ok(())
     }
 
-    /// Writes a batch of any size, all or nothing. Requires format 3 on all nodes. A batch whose pieces another one overwrites has a
+    /// Writes a batch of any size, all or nothing. A batch whose pieces another one overwrites has a
     /// conflict.
     ///
     /// # Errors

@@ -23,11 +23,8 @@ pub fn objection(answer: &Value) -> Option<&'static str> {
     }
 }
 
-/// The proposed tools that can be allowed for the conversation. Release 0.3 allows none, and its requests have no number.
+/// The proposed tools that can be allowed for the conversation.
 pub fn allowable(answer: &Value) -> Vec<String> {
-    if answer["approval"]["number"].is_null() {
-        return Vec::new();
-    }
     let name = |call: &Value| Some(format!("{}/{}", call["server"].as_str()?, call["tool"].as_str()?));
     calls(answer)
         .filter(|call| call["needs_approval"] == true && call["is_asked_each_time"] != true)

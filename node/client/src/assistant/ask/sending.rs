@@ -20,7 +20,7 @@ pub async fn send_with_time_zone(client: &Client, body: &Value, output: Output) 
     let mut with_zone = body.clone();
     with_zone["client"] = json!({ "time_zone": TimeZone::system().iana_name() });
     match send(client, &with_zone, output).await {
-        // Release 0.3 does not know the field, and a node may not know the zone. No turn has begun.
+        // The node may not know the zone. No turn has begun.
         Err(CliError::Problem(problem))
             if problem.code == Code::InvalidField.to_string() && problem.detail.contains("`client") =>
         {

@@ -53,7 +53,7 @@ pub async fn add(client: &Client, file: &Path, options: &[(&str, String)]) -> Re
     let name = if has_path { composed(&name) } else { name };
     if let Ok(metadata) = tokio::fs::metadata(file).await {
         let query = [("name", name.clone()), ("size_bytes", metadata.len().to_string())];
-        // The upload reports every other error, and earlier releases lack this route.
+        // The upload reports every other error.
         if let Err(CliError::Problem(problem)) = client.get(&["documents", "check"], &query).await
             && problem.status == 413
         {

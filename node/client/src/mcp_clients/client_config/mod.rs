@@ -248,7 +248,7 @@ async fn key_for(
             return Ok(None);
         }
         _ => match client_key::create(target, &client, &entry_name(args)?).await {
-            // The command also works without a running node, and with nodes of release 0.3.
+            // The command also works without a running node.
             Err(error) if old_key.is_none() => error.to_string(),
             created => return created.map(Some),
         },

@@ -2,9 +2,10 @@
 
 use serde::Deserialize;
 use tempfile::TempDir;
-use troupe_tests::cluster::SETTLED_WITHIN;
-use troupe_tests::eventually;
-use troupe_tests::parts::{self, CommandLine};
+
+use crate::cluster::SETTLED_WITHIN;
+use crate::parts::{self, CommandLine};
+use crate::wait::eventually;
 
 /// A line of one of the server's files.
 #[derive(Debug, Deserialize)]
@@ -13,15 +14,17 @@ pub struct Line {
     pub at_ms: i64,
 }
 
+/// The server's command, and the folder of its files.
 pub struct Ledger {
     pub command: CommandLine,
     folder: TempDir,
 }
 
 impl Ledger {
+    /// `None` if the test is skipped for lack of the server.
     pub fn new() -> Option<Self> {
         let mut command = parts::script("ledger")?;
-        let folder = tempfile::tempdir().unwrap();
+        let folder = tempfile::tempdir().expect("a temporary folder");
         command.push(folder.path().display().to_string());
         Some(Self { command, folder })
     }
@@ -30,7 +33,9 @@ impl Ledger {
     pub fn lines(&self, file: &str) -> Vec<Line> {
         let text = std::fs::read_to_string(self.folder.path().join(file)).unwrap_or_default();
         let complete = text.split_inclusive('\n').filter(|line| line.ends_with('\n'));
-        complete.map(|line| serde_json::from_str(line).unwrap()).collect()
+        complete
+            .map(|line| serde_json::from_str(line).expect("a line of JSON"))
+            .collect()
     }
 
     pub fn count(&self, file: &str, entry: &str) -> usize {
@@ -50,6 +55,6 @@ impl Ledger {
 
     /// Lets the held calls with this entry end.
     pub fn release(&self, entry: &str) {
-        std::fs::write(self.folder.path().join(format!("{entry}.go")), "").unwrap();
+        std::fs::write(self.folder.path().join(format!("{entry}.go")), "").expect("the server's folder");
     }
 }
