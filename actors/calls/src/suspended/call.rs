@@ -2,8 +2,6 @@
 //!
 //! Between two rounds, the call waits for its client, with the server's open requests.
 
-use std::time::Duration;
-
 use futures::future::BoxFuture;
 use serde_json::value::RawValue;
 use tokio::sync::{mpsc, oneshot};
@@ -14,10 +12,8 @@ use troupe_protocol::jsonrpc::{Message, RawMessage, RawReply, edit};
 use troupe_protocol::mcp::{LogLevel, Profile, meta, method};
 use troupe_runtime::Reply;
 
-use super::questions::OpenQuestions;
+use super::questions::{ASKED_TOGETHER_WITHIN, OpenQuestions};
 
-/// Time to wait for further requests after the first one: a server sends several requests one after the other.
-const ASKED_TOGETHER_WITHIN: Duration = Duration::from_millis(20);
 /// Maximum number of questions in a whole call.
 const QUESTIONS_OF_CALL_MAX: u32 = 64;
 const QUESTION_BYTES_MAX: usize = 256 * 1024;

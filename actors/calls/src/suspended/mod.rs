@@ -33,7 +33,7 @@ pub(super) use messages::Whose;
 pub use messages::{ParkingError, ParkingHandle};
 
 use messages::{ParkingMessage, Taker};
-pub(super) use questions::OpenQuestions;
+pub(super) use questions::{ASKED_TOGETHER_WITHIN, OpenQuestions};
 pub use seal::StateKey;
 pub use state::ParkingLimits;
 

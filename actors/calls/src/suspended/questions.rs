@@ -2,12 +2,15 @@
 //! keep theirs here.
 
 use std::collections::BTreeMap;
+use std::time::Duration;
 
 use serde_json::value::RawValue;
 use troupe_connections::upstream::Question;
 use troupe_protocol::jsonrpc::{RawReply, edit};
 use troupe_protocol::mcp::{Profile, method};
 
+/// Time to wait for further requests after the first one: a server sends several requests one after the other.
+pub(crate) const ASKED_TOGETHER_WITHIN: Duration = Duration::from_millis(20);
 /// Maximum number of open questions of one call or task.
 const QUESTIONS_MAX: usize = 16;
 
@@ -50,14 +53,11 @@ impl OpenQuestions {
     /// Sends the answers in `inputResponses` to the server. Questions whose answer is not an object stay open; answers without a
     /// question are ignored.
     pub fn answer(&mut self, responses: &RawValue) {
-        for (key, question) in std::mem::take(&mut self.0) {
-            match edit::member(responses, &key) {
-                Some(answer) if answer.get().starts_with('{') => {
-                    question.answer(&RawReply::Result(answer.to_owned()));
-                }
-                _ => {
-                    self.0.insert(key, question);
-                }
+        let answer_to =
+            |key: &str| edit::member(responses, key).filter(|answer| answer.get().starts_with('{'));
+        for (key, question) in self.0.extract_if(.., |key, _| answer_to(key).is_some()) {
+            if let Some(answer) = answer_to(&key) {
+                question.answer(&RawReply::Result(answer.to_owned()));
             }
         }
     }

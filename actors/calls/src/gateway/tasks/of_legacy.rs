@@ -25,11 +25,10 @@ use super::table::Task;
 use crate::gateway::exchange::Exchange;
 use crate::gateway::refusal::Refusal;
 use crate::gateway::{Client, Gateway};
+use crate::suspended::ASKED_TOGETHER_WITHIN;
 
 /// Timeout for the first request for input after a task has the status `input_required`.
 const ASKED_WITHIN: Duration = Duration::from_millis(1_000);
-/// Time to wait for further requests after the first one: a server sends several requests one after the other.
-const ASKED_TOGETHER_WITHIN: Duration = Duration::from_millis(20);
 
 impl Gateway {
     /// The parameters for a tool call of this modern client at a legacy server.
