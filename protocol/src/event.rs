@@ -4,7 +4,6 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use utoipa::ToSchema;
 
-use crate::cluster::ClusterFormat;
 use crate::conversation::{ChatClientInfo, ProposedCall, ResultTable, ToolOffer, TurnStatus};
 use crate::document::Attachment;
 use crate::error::Problem;
@@ -209,15 +208,15 @@ impl FlowStep {
 pub struct StepsRecord {
     #[serde(flatten)]
     first: FlowEvent,
-    /// Since format 4; an earlier release would skip them.
+    /// Absent in records from before format 4.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     following: Vec<(Timestamp, FlowStep)>,
 }
 
 impl StepsRecord {
     /// The records of consecutive steps of one turn, each with the position of its first step.
-    pub fn pack(steps: &[FlowEvent], format: ClusterFormat) -> Vec<(usize, Self)> {
-        let may_share = format >= ClusterFormat::V4 && fit_one_record(steps);
+    pub fn pack(steps: &[FlowEvent]) -> Vec<(usize, Self)> {
+        let may_share = fit_one_record(steps);
         let mut records: Vec<(usize, Self)> = Vec::new();
         for (position, event) in steps.iter().cloned().enumerate() {
             match records.last_mut() {
@@ -279,9 +278,9 @@ mod tests {
     }
 
     /// The positions of the records, which must give the steps back.
-    fn positions(steps: &[FlowEvent], format: ClusterFormat) -> Vec<usize> {
+    fn positions(steps: &[FlowEvent]) -> Vec<usize> {
         let (mut positions, mut read) = (Vec::new(), Vec::new());
-        for (position, record) in StepsRecord::pack(steps, format) {
+        for (position, record) in StepsRecord::pack(steps) {
             let stored = serde_json::to_string(&record).unwrap();
             read.extend(serde_json::from_str::<StepsRecord>(&stored).unwrap().unpack());
             positions.push(position);
@@ -294,18 +293,16 @@ mod tests {
     fn steps_of_one_request_share_a_record() {
         let mut steps = steps(&json!({ "sum": 0.5 }));
         steps[1].step = FlowStep::ApprovalDecided;
-        assert_eq!(positions(&steps, ClusterFormat::V4), [0]);
+        assert_eq!(positions(&steps), [0]);
         steps[2].correlation_id = CorrelationId(5);
-        assert_eq!(positions(&steps, ClusterFormat::V4), [0, 2]);
+        assert_eq!(positions(&steps), [0, 2]);
     }
 
     #[test]
-    fn an_earlier_release_reads_each_step() {
-        let steps = steps(&json!("short"));
-        assert_eq!(positions(&steps, ClusterFormat::V3), [0, 1, 2]);
-        for (position, record) in StepsRecord::pack(&steps, ClusterFormat::V3) {
-            assert_eq!(json!(record), json!(steps[position]));
-        }
+    fn a_step_of_an_earlier_release_is_a_record() {
+        let step = steps(&json!("short")).remove(0);
+        let record: StepsRecord = serde_json::from_value(json!(step)).unwrap();
+        assert_eq!(record.unpack(), [step]);
     }
 
     #[test]
@@ -313,7 +310,7 @@ mod tests {
         let large = json!("x".repeat(SHARED_STEPS_BYTES_MAX / 2));
         let deep = (0..125).fold(Value::Null, |inner, _| Value::Array(vec![inner]));
         for result in [large, deep] {
-            assert_eq!(positions(&steps(&result), ClusterFormat::V4), [0, 1, 2]);
+            assert_eq!(positions(&steps(&result)), [0, 1, 2]);
         }
     }
 }

@@ -70,11 +70,6 @@ pub enum LanguageModelError {
         "the configuration file of this node sets the language model; change router.planner_url in this file"
     )]
     SetInFile,
-    #[error(
-        "some nodes run a release that cannot use `{field}`; upgrade all nodes first. `troupe node list` shows \
-         their versions"
-    )]
-    EarlierRelease { field: &'static str },
     #[error("{0}")]
     Invalid(String),
     #[error(transparent)]
@@ -136,7 +131,6 @@ impl Coded for LanguageModelError {
             | Self::NoToolCall { .. }
             | Self::TooSlow { .. } => Code::PlannerUnavailable,
             Self::Invalid(_) | Self::NotConnected(_) => Code::InvalidField,
-            Self::EarlierRelease { .. } => Code::WireVersionUnsupported,
             Self::Replaced => Code::CallCancelled,
             Self::SetInFile => Code::InvalidSetting,
             Self::Vault(error) => error.code(),

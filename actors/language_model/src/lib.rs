@@ -272,7 +272,7 @@ impl LanguageModelHandle {
         list::check(&wanted)?;
         let api_key = given(wanted.api_key).map(SecretString::from);
         if let Some(secret) = &wanted.api_key_secret {
-            self.check_reference("api_key_secret", secret)?;
+            references::check_reference("api_key_secret", secret)?;
             if api_key.is_some() {
                 let detail = "give either `api_key` or `api_key_secret`, not both";
                 return Err(LanguageModelError::Invalid(detail.to_owned()));
@@ -289,7 +289,7 @@ impl LanguageModelHandle {
                 prices: wanted.prices,
                 context_override: wanted.context_override,
                 key_secret: wanted.api_key_secret.as_ref().map(ToString::to_string),
-                headers: self.checked_headers(&wanted.headers.unwrap_or_default())?,
+                headers: references::checked_headers(&wanted.headers.unwrap_or_default())?,
                 ..LanguageModelRecord::default()
             },
             api_key,

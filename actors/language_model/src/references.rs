@@ -5,7 +5,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use reqwest::header::HeaderName;
 use troupe_chat::sign_in::SignIn;
 use troupe_protocol::access::{ClearText, SecretName, SecretTemplate};
-use troupe_protocol::cluster::ClusterFormat;
 use troupe_store::Store;
 
 use crate::record::{LanguageModelRecord, is_stored_key, tree};
@@ -35,50 +34,41 @@ impl LanguageModelHandle {
             headers: record.headers.clone(),
         })
     }
+}
 
-    /// Headers as they are stored. Records and exported setups are not encrypted, so each value must refer to a secret.
-    pub(super) fn checked_headers(
-        &self,
-        headers: &BTreeMap<String, ClearText>,
-    ) -> Result<BTreeMap<String, SecretTemplate>, LanguageModelError> {
-        let invalid = |detail: String| Err(LanguageModelError::Invalid(detail));
-        if headers.len() > HEADERS_MAX {
-            return invalid(format!("`headers` must have at most {HEADERS_MAX} entries"));
-        }
-        let mut checked = BTreeMap::new();
-        for (name, value) in headers {
-            if HeaderName::from_bytes(name.as_bytes()).is_err() {
-                return invalid(format!("{name:?} in `headers` is not a valid header name"));
-            }
-            let template = SecretTemplate::new(value.expose())?;
-            if template.secrets().is_empty() {
-                return invalid(format!(
-                    "the header {name} must refer to a secret, as in \"Bearer ${{secret:NAME}}\"; store it with \
-                     `troupe secret set NAME`"
-                ));
-            }
-            for secret in template.secrets() {
-                self.check_reference("headers", &secret)?;
-            }
-            checked.insert(name.clone(), template);
-        }
-        Ok(checked)
+/// Headers as they are stored. Records and exported setups are not encrypted, so each value must refer to a secret.
+pub(super) fn checked_headers(
+    headers: &BTreeMap<String, ClearText>,
+) -> Result<BTreeMap<String, SecretTemplate>, LanguageModelError> {
+    let invalid = |detail: String| Err(LanguageModelError::Invalid(detail));
+    if headers.len() > HEADERS_MAX {
+        return invalid(format!("`headers` must have at most {HEADERS_MAX} entries"));
     }
+    let mut checked = BTreeMap::new();
+    for (name, value) in headers {
+        if HeaderName::from_bytes(name.as_bytes()).is_err() {
+            return invalid(format!("{name:?} in `headers` is not a valid header name"));
+        }
+        let template = SecretTemplate::new(value.expose())?;
+        if template.secrets().is_empty() {
+            return invalid(format!(
+                "the header {name} must refer to a secret, as in \"Bearer ${{secret:NAME}}\"; store it with \
+                 `troupe secret set NAME`"
+            ));
+        }
+        for secret in template.secrets() {
+            check_reference("headers", &secret)?;
+        }
+        checked.insert(name.clone(), template);
+    }
+    Ok(checked)
+}
 
-    pub(super) fn check_reference(
-        &self,
-        field: &'static str,
-        secret: &SecretName,
-    ) -> Result<(), LanguageModelError> {
-        // Nodes of release 0.3 would send no headers, and never renew a key.
-        if self.parts.cluster.membership().format() < ClusterFormat::V4 {
-            return Err(LanguageModelError::EarlierRelease { field });
-        }
-        if secret.account_value().is_some() || is_stored_key(secret.as_str()) {
-            return Err(LanguageModelError::Invalid(format!(
-                "`{field}` cannot refer to `{secret}`, which belongs to an account or a model; choose another secret"
-            )));
-        }
-        Ok(())
+pub(super) fn check_reference(field: &'static str, secret: &SecretName) -> Result<(), LanguageModelError> {
+    if secret.account_value().is_some() || is_stored_key(secret.as_str()) {
+        return Err(LanguageModelError::Invalid(format!(
+            "`{field}` cannot refer to `{secret}`, which belongs to an account or a model; choose another secret"
+        )));
     }
+    Ok(())
 }

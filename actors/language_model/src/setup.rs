@@ -7,6 +7,7 @@ use troupe_store::RecordBatch;
 
 use crate::list::{self, ModelList};
 use crate::record::LanguageModelRecord;
+use crate::references::checked_headers;
 use crate::{LanguageModelError, LanguageModelHandle, servers};
 
 pub struct ModelsDraft {
@@ -58,7 +59,7 @@ impl ModelsDraft {
             model,
             has_key: wanted.api_key_secret.is_some(),
             key_secret: wanted.api_key_secret.as_ref().map(ToString::to_string),
-            headers: self.handle.checked_headers(&wanted.headers)?,
+            headers: checked_headers(&wanted.headers)?,
             api: wanted.api,
             extra: wanted.extra.clone(),
             prices: wanted.prices,

@@ -7,7 +7,6 @@ use serde_json::json;
 use sha2::{Digest, Sha256};
 use troupe_assistant::tools::document::ToolDocument;
 use troupe_identity::access;
-use troupe_protocol::cluster::ClusterFormat;
 use troupe_protocol::server::NewServer;
 use troupe_protocol::setup::{ApplySetup, RiskKind, Setup, SetupFile, SetupRisk};
 use troupe_registry::origin_of;
@@ -77,7 +76,6 @@ impl Setups {
         {
             return Err(SetupError::PlanChanged);
         }
-        self.check_format(&wanted, &order.files)?;
         let (mut has_new_descriptions, mut notes) = (false, Vec::new());
         for (name, server) in wanted
             .servers
@@ -133,16 +131,6 @@ impl Setups {
         let all = serde_json::to_vec(&(options, wanted, before, self.managed()?))
             .map_err(|error| SetupError::Internal(error.to_string()))?;
         Ok(hex::encode(&Sha256::digest(all)[..DIGEST_BYTES]))
-    }
-
-    fn check_format(&self, wanted: &Setup, files: &Files) -> Result<(), SetupError> {
-        match wanted.groups.iter().find(|(_, group)| group.plans) {
-            Some((name, _)) if self.parts.registry.cluster_format() < ClusterFormat::V4 => {
-                let text = "some nodes cannot store this field; upgrade all nodes first";
-                Err(files.error(&[Fault::at(&["groups", name, "plans"], text)]))
-            }
-            _ => Ok(()),
-        }
     }
 
     /// Sets `account_id` of the users that have `account`.

@@ -119,13 +119,12 @@ impl Transition<'_> {
             if let Verdict::Broken(reason) = verdict {
                 failed.push(files.in_words(&Fault::at(&[TABLE, &name], format!("does not hold: {reason}"))));
             }
-            if self.after.setup.expectations.get(&name) != wanted.expectations.get(&name) {
-                let reason = match source_of(sources, &name) {
-                    Some(other) => format!("the source {other} has another of this name; rename one of them"),
-                    None => "some nodes cannot store it; apply again after their upgrade".to_owned(),
-                };
+            if self.after.setup.expectations.get(&name) != wanted.expectations.get(&name)
+                && let Some(other) = source_of(sources, &name)
+            {
                 notes.push(format!(
-                    "{TABLE}.{name}: is checked, but not stored, because {reason}"
+                    "{TABLE}.{name}: is checked, but not stored, because the source {other} has another of this name; \
+                     rename one of them"
                 ));
             }
         }

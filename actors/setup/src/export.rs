@@ -1,6 +1,5 @@
 //! The setup of the cluster as one file.
 
-use troupe_protocol::cluster::ClusterFormat;
 use troupe_protocol::server::recipe::BUILTIN_CATALOG;
 use troupe_protocol::setup::{CatalogSetup, ExportedSetup, Setup};
 use troupe_runtime::Deadline;
@@ -31,10 +30,8 @@ impl Setups {
                 .assistant
                 .take_if(|assistant| *assistant == Default::default());
             let catalogs = this.parts.catalogs.export();
-            // A new cluster would keep its own. Release 0.3 cannot read the field.
-            if !catalogs.contains_key(BUILTIN_CATALOG)
-                && this.parts.registry.cluster_format() >= ClusterFormat::V4
-            {
+            // A new cluster would keep its own.
+            if !catalogs.contains_key(BUILTIN_CATALOG) {
                 setup
                     .catalogs
                     .insert(BUILTIN_CATALOG.to_owned(), CatalogSetup::of_builtin(false));

@@ -5,7 +5,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 use troupe_protocol::access::NewAccessRule;
-use troupe_protocol::cluster::ClusterFormat;
 use troupe_protocol::difference::FieldChange;
 use troupe_protocol::pattern::matches;
 use troupe_protocol::setup::{Setup, SetupReport};
@@ -48,10 +47,6 @@ impl Setups {
         order: &Order,
     ) -> Result<(Setup, Renamed), SetupError> {
         let (files, now) = (&order.files, Timestamp::from(jiff::Timestamp::now()));
-        if !wanted.former.is_empty() && self.parts.registry.cluster_format() < ClusterFormat::V4 {
-            let text = "some nodes cannot rename or move objects; upgrade all nodes first";
-            return Err(files.error(&[Fault::at(&["former"], text)]));
-        }
         let (stored_sources, mut notes) = (self.stored_sources()?, Vec::new());
         let mut sources = stored_sources.clone();
         let renames = renames_of(&before, wanted, &sources, order, now);

@@ -1,7 +1,7 @@
 //! The erasure of a user, while it is under way. Each node follows this record for its local data, also after an absence. The last
 //! node removes the record, and with it the user's names.
 //!
-//! State: replicated (tree `erasures`, by the user's ID), from cluster format 4 on. A restore leaves it as it is.
+//! State: replicated (tree `erasures`, by the user's ID). A restore leaves it as it is.
 
 use std::collections::BTreeSet;
 

@@ -31,13 +31,9 @@ pub enum ConversationError {
     FormNotPending(ConversationId),
     #[error("`content` does not match the form: {0}")]
     InvalidFormContent(String),
-    #[error(
-        "own instructions require release 0.4 or later on all nodes; `troupe status` shows their versions"
-    )]
-    InstructionsNeedUpgrade,
     #[error("`rejected` must contain positions of the {calls} calls that wait, from 0")]
     UnknownRejectedCall { calls: usize },
-    #[error("`rejected` requires `number`, and all nodes must run release 0.4 or later")]
+    #[error("`rejected` requires `number`")]
     RejectedWithoutNumber,
     #[error("`allowed_tools` must be at most {ALLOWED_TOOLS_MAX} names of the form SERVER/TOOL")]
     InvalidAllowedTools,
@@ -108,7 +104,6 @@ impl Coded for ConversationError {
             Self::TurnInProgress(_) => Code::TurnInProgress,
             Self::ApprovalNotPending(_) => Code::ApprovalNotPending,
             Self::FormNotPending(_) => Code::FormNotPending,
-            Self::InstructionsNeedUpgrade => Code::WireVersionUnsupported,
             Self::Full(_) => Code::ConversationFull,
             Self::InvalidText { .. }
             | Self::TurnNotFound(_)

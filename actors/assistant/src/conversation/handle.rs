@@ -7,7 +7,6 @@ use tokio::sync::broadcast;
 use troupe_cluster::ClusterHandle;
 use troupe_protocol::access::Principal;
 use troupe_protocol::api::ApprovalDecision;
-use troupe_protocol::cluster::ClusterFormat;
 use troupe_protocol::conversation::{Conversation, ConversationSummary, Scope, UserInput};
 use troupe_protocol::event::FlowEvent;
 use troupe_protocol::id::{ActorPath, ConversationId, CorrelationId, TurnId};
@@ -206,10 +205,8 @@ impl ConversationsHandle {
         if kind == Some(ConversationKind::ByThread) {
             return Err(ConversationError::ApprovalNotPending(id));
         }
-        // A node of release 0.3 cannot read a turn that has continued.
-        let can_continue = self.shared.services.cluster.membership().format() >= ClusterFormat::V4;
         let (correlation_id, principal) = (correlation_id(), AsJson(principal.clone()));
-        let decided = if decision.number.is_some() && can_continue {
+        let decided = if decision.number.is_some() {
             let decision = AsJson(decision);
             ConversationRequest::Continue {
                 correlation_id,

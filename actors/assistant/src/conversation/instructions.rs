@@ -2,7 +2,6 @@
 
 use troupe_protocol::access::Principal;
 use troupe_protocol::api::OwnInstructions;
-use troupe_protocol::cluster::ClusterFormat;
 
 use super::error::ConversationError;
 use super::handle::{ConversationsHandle, check_length};
@@ -23,7 +22,7 @@ impl ConversationsHandle {
     /// Replaces these instructions; an empty text deletes them.
     ///
     /// # Errors
-    /// When the text is too long or cannot be stored, or a node runs release 0.3.
+    /// When the text is too long or cannot be stored.
     pub async fn set_instructions(
         &self,
         text: &str,
@@ -32,9 +31,6 @@ impl ConversationsHandle {
         let text = text.trim().to_owned();
         if !text.is_empty() {
             check_length("text", &text, OWN_INSTRUCTIONS_BYTES_MAX)?;
-        }
-        if self.shared.services.cluster.membership().format() < ClusterFormat::V4 {
-            return Err(ConversationError::InstructionsNeedUpgrade);
         }
         self.shared.trees.put_instructions(principal, &text).await?;
         Ok(OwnInstructions { text })

@@ -126,8 +126,7 @@ impl ConversationContext {
         supervisor: SupervisorHandle,
         keeper: Mailbox<KeeperMessage>,
     ) -> Result<Self, StoreError> {
-        let mut trees = ConversationTrees::open(&services.store)?;
-        trees.cluster = Some(services.cluster.clone());
+        let trees = ConversationTrees::open(&services.store)?;
         let feed = trees.follow();
         Ok(Self {
             system: system.clone(),

@@ -43,9 +43,6 @@ impl DocumentsHandle {
         let change = |known: &mut CollectionRecord| -> Result<(), DocumentError> {
             self.check_manager(known, principal)?;
             known.apply(patch, &self.view().policy.load())?;
-            if known.has_named_rights() {
-                self.refuse_earlier_release("check readers and writers")?;
-            }
             Ok(())
         };
         self.catch_up().await;
@@ -70,7 +67,6 @@ impl DocumentsHandle {
         if name.is_personal() {
             return Err(DocumentError::NotToBeRemoved);
         }
-        self.refuse_earlier_release("remove collections")?;
         let check = |known: &CollectionRecord| -> Result<(), DocumentError> {
             self.check_manager(known, principal)?;
             match with_documents || self.view().count_in(name) == 0 {

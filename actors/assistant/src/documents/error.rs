@@ -115,8 +115,6 @@ pub enum DocumentError {
     SizeQuota { bytes: u64, bytes_max: u64 },
     #[error("the file has {bytes} bytes; the limit is {bytes_max} (documents.file_bytes_max)")]
     TooLarge { bytes: usize, bytes_max: usize },
-    #[error("the cluster has nodes of release 0.3, which cannot {0}; upgrade all nodes")]
-    EarlierRelease(&'static str),
     /// Too few nodes have the file, or no reachable node has it.
     #[error("{0}")]
     Copies(String),
@@ -181,7 +179,6 @@ impl Coded for DocumentError {
             | Self::NotToBeRemoved => Code::InvalidField,
             Self::Full(_) | Self::CountQuota(_) | Self::SizeQuota { .. } => Code::TooManyDocuments,
             Self::TooLarge { .. } => Code::BodyTooLarge,
-            Self::EarlierRelease(_) => Code::WireVersionUnsupported,
             Self::Copies(_) => Code::NoQuorum,
             Self::NotReady(_) => Code::DeadlineExceeded,
             Self::Write(error) => error.code(),

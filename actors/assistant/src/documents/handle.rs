@@ -12,7 +12,6 @@ use troupe_models::reranking::Reranker;
 use troupe_policy::PolicyHandle;
 use troupe_protocol::access::Principal;
 use troupe_protocol::capacity::Capacity;
-use troupe_protocol::cluster::ClusterFormat;
 use troupe_protocol::document::{Attachment, CollectionName, Document, DocumentId};
 use troupe_protocol::id::{ActorPath, NodeId};
 use troupe_runtime::{ChildSpec, Deadline, Mailbox, System};
@@ -357,14 +356,6 @@ impl DocumentsHandle {
 
     pub(super) fn view(&self) -> Arc<View> {
         self.shared.view.load_full()
-    }
-
-    /// Refuses a record that a node of release 0.3 would misread. `cannot`: what such a node cannot do.
-    pub(super) fn refuse_earlier_release(&self, cannot: &'static str) -> Result<(), DocumentError> {
-        match self.shared.cluster.membership().format() < ClusterFormat::V4 {
-            true => Err(DocumentError::EarlierRelease(cannot)),
-            false => Ok(()),
-        }
     }
 
     /// The version with this ID, if the principal may see it. Only for what a citation opens; all else uses [`entry`](Self::entry).

@@ -59,7 +59,7 @@ use std::time::Duration;
 
 use futures::StreamExt;
 use serde_json::json;
-use troupe_protocol::cluster::{Address, ClusterFormat, EntityKind};
+use troupe_protocol::cluster::{Address, EntityKind};
 use troupe_protocol::document::DocumentId;
 use troupe_protocol::time::Timestamp;
 
@@ -236,8 +236,6 @@ impl Documents {
             return;
         }
         let view = self.shared.view.load_full();
-        // Members of release 0.3 would take the doubt before a table for its caption.
-        let is_upgraded = self.shared.cluster.membership().format() >= ClusterFormat::V4;
         let first = first_of_files(&view);
         let embedder = &self.shared.tools.embedder;
         let kind = embedder.is_ready().then(|| &**embedder.kind());
@@ -246,7 +244,7 @@ impl Documents {
             .values()
             .map(|entry| &entry.record)
             .filter(|record| record.is_present() || record.is_awaited())
-            .filter(|record| is_unfinished(record, kind) || (is_upgraded && record.is_outdated()))
+            .filter(|record| is_unfinished(record, kind) || record.is_outdated())
             .filter(|record| !self.at_work.contains(&record.id))
             .filter(|record| is_here(&self.shared.cluster, record.id) || (record.is_awaited() && self.stood_in.contains(&record.id)))
             // The same file is read once; later documents take what was made of it.

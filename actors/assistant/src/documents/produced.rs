@@ -30,8 +30,6 @@ impl ProducedFiles {
         conversation: ConversationId,
         principal: &Principal,
     ) -> Result<Attachment, DocumentError> {
-        self.documents
-            .refuse_earlier_release("store files of conversations")?;
         let (bytes, bytes_max) = (file.bytes.len(), self.file_bytes_max);
         if bytes > bytes_max {
             return Err(DocumentError::TooLarge { bytes, bytes_max });

@@ -120,7 +120,6 @@ impl DocumentsHandle {
         principal: &Principal,
     ) -> Result<(Version, Option<DocumentRecord>), DocumentError> {
         let path = checked_path(path)?;
-        self.refuse_earlier_release("store paths and versions")?;
         let trees = &self.shared.tools.trees;
         // A node that lags would take a replaced version for the present one.
         trees.linearize(Deadline::within(WRITE_WITHIN)).await?;

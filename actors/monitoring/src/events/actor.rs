@@ -5,7 +5,6 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use serde_json::json;
-use tokio::sync::broadcast::error::RecvError;
 use troupe_connections::health::HealthHandle;
 use troupe_connections::upstream::UpstreamsHandle;
 use troupe_protocol::api::{Severity, Warning};
@@ -26,8 +25,6 @@ use super::{EventsHandle, NODE, WRITTEN_AT_ONCE_MAX, failover};
 use crate::history::HistoryHandle;
 
 const MAILBOX_MESSAGES_MAX: u32 = 1_024;
-/// Changes by people wait this long, to be written together.
-const GATHER_TIME: Duration = Duration::from_secs(1);
 /// A write without a majority must not delay the end of the node.
 const CHECK_WITHIN: Duration = Duration::from_secs(2);
 const REASON_CHARS_MAX: usize = 300;
@@ -129,31 +126,6 @@ impl EventsHandle {
             }
         }
         self.write(batch).await
-    }
-
-    /// Adds the changes that people make at this node, until the cluster has an audit chain. The audit log has those that cannot be written.
-    async fn follow_changes(self) {
-        let mut audited = self.audit.subscribe();
-        loop {
-            let first = match audited.recv().await {
-                Err(RecvError::Closed) => return,
-                first => first.ok(),
-            };
-            tokio::time::sleep(GATHER_TIME).await;
-            let mut batch = RecordBatch::default();
-            let waiting = (0..audited.len().min(WRITTEN_AT_ONCE_MAX)).filter_map(|_| audited.try_recv().ok());
-            let mut changes = first
-                .into_iter()
-                .chain(waiting)
-                .filter_map(|action| sentences::of_change(&action));
-            if changes
-                .try_for_each(|event| self.put_into(&mut batch, event))
-                .is_ok()
-                && let Err(error) = self.write(batch).await
-            {
-                tracing::debug!(%error, "changes are missing in the events");
-            }
-        }
     }
 }
 
@@ -343,7 +315,6 @@ impl Actor for Events {
     async fn started(&mut self, ctx: &Context<Self>) -> Result<(), ActorError> {
         self.events.mark_running(true).await;
         let (events, sources) = (|| self.events.clone(), &self.sources);
-        ctx.spawn("follow changes", events().follow_changes());
         ctx.spawn("follow failovers", events().follow_failovers(sources.clone()));
         ctx.spawn("wait for a drill", events().wait_for_drill(sources.generation));
         ctx.spawn(

@@ -79,7 +79,7 @@ impl EventsHandle {
     fn behind_since(&self, key: &str, age_ms: i64) -> Option<Timestamp> {
         let position: AuditId = self.states.get(key).ok()??.parse().ok()?;
         // An unreadable record stops the delivery, too.
-        let since = match self.audit.chain()?.after(position).next()? {
+        let since = match self.audit.chain().after(position).next()? {
             Ok(entries) => entries.first()?.at,
             Err(_) => Timestamp::from_unix_ms(position.as_ulid().timestamp_ms() as i64),
         };
@@ -113,9 +113,9 @@ impl EventsHandle {
 
     /// Returns whether the position has moved.
     async fn deliver_batch(&self, delivery: &Delivery, vault: &VaultHandle) -> Result<bool, WriteError> {
-        let Some(chain) = self.audit.chain().filter(|_| self.leads()) else {
+        if !self.leads() {
             return Ok(false);
-        };
+        }
         let stored = self.states.get_versioned(&delivery.key)?;
         let mut batch = RecordBatch::default();
         self.states.guard_into(
@@ -126,7 +126,9 @@ impl EventsHandle {
         // A new receiver begins when the node has started with its setting.
         let mut reached = self.started;
         if let Some(position) = stored.and_then(|stored| stored.value.parse::<AuditId>().ok()) {
-            let records: Vec<Vec<AuditEvent>> = chain
+            let records: Vec<Vec<AuditEvent>> = self
+                .audit
+                .chain()
                 .after(position)
                 .take(BATCH_RECORDS_MAX)
                 .collect::<Result<_, _>>()?;

@@ -212,7 +212,7 @@ impl EventsHandle {
             let has_settled = failover.moved_ms.is_some() && age > self.cluster.with_failover(MARGIN);
             failover.is_complete = has_settled && answers.iter().all(|calls| calls.running == 0);
         }
-        // A leader of an earlier release begins a report without these fields, and drops them.
+        // A report that release 0.3 left open lacks these fields.
         failover.has_uncounted_calls |= failover.calls_unknown.is_none();
         failover.is_complete |= age > OPEN_FOR_MAX;
         if event.failover.as_ref() == Some(&failover) {

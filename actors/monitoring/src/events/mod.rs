@@ -2,7 +2,7 @@
 //!
 //! The leader compares the members and servers with their last announced states, and writes each difference together with the new state.
 //! So a change of the leader neither loses nor repeats an event. Each node adds its own warnings.
-//! Events about changes are not stored: they are made from the entries of the audit chain. Before format 4, each node stores those of its own.
+//! Events about changes are not stored: they are made from the entries of the audit chain. Only releases before 0.4 stored them.
 //!
 //! # Layout
 //! - here: the stored events; `actor`: looking for new ones
@@ -10,7 +10,7 @@
 //! - `failover`: what becomes of a failed node's work; `drill`: ending a node on purpose; `webhook`: sending events
 //! - `delivery`: sending the entries of the audit chain
 //!
-//! State: replicated (trees `events` and `event_states`), once all nodes have format 3.
+//! State: replicated (trees `events` and `event_states`).
 
 mod actor;
 mod crash;
@@ -131,12 +131,11 @@ impl EventsHandle {
         names_all: bool,
     ) -> Result<Vec<ClusterEvent>, StoreError> {
         let mut changes = Vec::new();
-        let is_wanted = query.kind.is_none_or(|kind| kind == ClusterEventKind::Change);
-        let Some(chain) = self.audit.chain().filter(|_| is_wanted) else {
+        if query.kind.is_some_and(|kind| kind != ClusterEventKind::Change) {
             return Ok(changes);
-        };
+        }
         let from = position_at(query.since.map_or(0, |since| since.unix_ms()));
-        for entries in chain.after(from).rev().take(EVENTS_MAX) {
+        for entries in self.audit.chain().after(from).rev().take(EVENTS_MAX) {
             for event in sentences::of_record(&entries?, names_all) {
                 if query.matches(&event) && query.since.is_none_or(|since| event.at >= since) {
                     changes.push(event);

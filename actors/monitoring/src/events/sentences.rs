@@ -64,7 +64,7 @@ pub fn event(
     }
 }
 
-pub fn of_change(action: &AuditEvent) -> Option<ClusterEvent> {
+fn of_change(action: &AuditEvent) -> Option<ClusterEvent> {
     let (_, change) = CHANGES
         .iter()
         .find(|(name, _)| *name == action.action && action.outcome == AuditOutcome::Succeeded)?;

@@ -117,11 +117,7 @@ impl Database {
     }
 
     /// The first rows that another node lacks, and whether there are more.
-    pub fn later_than(
-        &mut self,
-        known: &Versions,
-        keeps_trails: bool,
-    ) -> Result<(Vec<Row>, bool), HistoryError> {
+    pub fn later_than(&mut self, known: &Versions) -> Result<(Vec<Row>, bool), HistoryError> {
         self.with(|connection, versions| {
             let (mut rows, mut bytes) = (Vec::new(), 0);
             for (origin, _) in versions
@@ -132,9 +128,6 @@ impl Database {
                     .prepare("SELECT * FROM calls WHERE origin = ? AND version > ? ORDER BY version")?;
                 for row in select.query_map([origin, known.get(origin).unwrap_or(&0)], read)? {
                     let Some(row) = row? else { continue };
-                    if row.step_s == TRAIL_STEP_S && !keeps_trails {
-                        break; // trails have origins of their own
-                    }
                     bytes += wire::encode(&row).map_or(0, |encoded| encoded.len());
                     rows.push(row);
                     if bytes > PAGE_BYTES_MAX {

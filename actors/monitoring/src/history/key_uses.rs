@@ -1,6 +1,6 @@
 //! Tells all nodes when each API key was last used. Each node stores the latest time that it knows.
 //!
-//! The former secrets of keys travel with these times, for nodes that join later. Nodes of 0.3 skip such entries.
+//! The former secrets of keys travel with these times, for nodes that join later.
 
 use std::collections::{HashMap, HashSet};
 use std::sync::Arc;

@@ -45,7 +45,6 @@ use troupe_identity::access::AccessHandle;
 use troupe_policy::call_records::CallRecordsHandle;
 use troupe_policy::{CallEnd, CallRecorder, FinishedCall, RunningId};
 use troupe_protocol::access::Role;
-use troupe_protocol::cluster::{ClusterFormat, Member};
 use troupe_protocol::console::{CallHistory, CallHistoryQuery};
 use troupe_protocol::error::{Code, Coded};
 use troupe_protocol::id::NodeId;
@@ -99,10 +98,6 @@ pub enum HistoryError {
     Storage(String),
     #[error("no warning has the ID {0:?}; see `troupe status`")]
     NoWarning(String),
-    #[error(
-        "a warning cannot be dismissed while nodes of an earlier release are in the cluster; finish the upgrade"
-    )]
-    EarlierRelease,
     #[error("{1}")]
     NotWritten(Code, String),
 }
@@ -113,7 +108,6 @@ impl Coded for HistoryError {
             Self::Period(_) => Code::InvalidField,
             Self::Storage(_) => Code::StoreUnavailable,
             Self::NoWarning(_) => Code::NotFound,
-            Self::EarlierRelease => Code::WireVersionUnsupported,
             Self::NotWritten(code, _) => *code,
         }
     }
@@ -227,21 +221,13 @@ impl HistoryHandle {
             verdict: Arc::default(),
         });
         let weak = Arc::downgrade(&shared);
-        let answer = move |question: Bytes, context: EntityContext| -> BoxFuture<'static, _> {
-            let (history, asker) = (weak.upgrade().map(Self), context.from);
+        let answer = move |question: Bytes, _: EntityContext| -> BoxFuture<'static, _> {
+            let history = weak.upgrade().map(Self);
             Box::pin(async move {
                 let (history, known): (_, Versions) =
                     (history.ok_or_else(ServiceError::stopping)?, decode(&question)?);
-                let format = history
-                    .0
-                    .cluster
-                    .membership()
-                    .members
-                    .get(&asker)
-                    .map(Member::format);
-                let keeps_trails = format >= Some(ClusterFormat::V4);
                 let page = history
-                    .with(move |stored| stored.database.later_than(&known, keeps_trails))
+                    .with(move |stored| stored.database.later_than(&known))
                     .await;
                 encode(&page.map_err(|error| ServiceError::from(&error))?)
             })

@@ -73,7 +73,7 @@ impl Node {
 
 fn fetch(nodes: &mut [Node], to: usize, from: usize) {
     let known = nodes[to].database.versions().unwrap();
-    let (rows, has_more) = nodes[from].database.later_than(&known, true).unwrap();
+    let (rows, has_more) = nodes[from].database.later_than(&known).unwrap();
     nodes[to].database.put(&rows).unwrap();
     if has_more {
         fetch(nodes, to, from);
@@ -113,7 +113,7 @@ fn all_nodes_count_each_call_once_in_any_order_of_restarts_and_exchanges() {
 }
 
 #[test]
-fn a_node_gets_trails_only_once_it_can_remove_them() {
+fn a_node_that_has_all_steps_still_gets_the_trails() {
     let (mut node, mut counts) = (Node::new(), Counts::default());
     let steps = node.count(NOW_S, [call("order", "bot", 5, None)]);
     counts.count(&call("order", "bot", 5, None));
@@ -121,9 +121,7 @@ fn a_node_gets_trails_only_once_it_can_remove_them() {
     node.database.put(&trails).unwrap();
 
     let known = Versions::from([(steps[0].origin, i64::MAX)]);
-    let before_upgrade = node.database.later_than(&Versions::new(), false).unwrap();
-    assert_eq!(before_upgrade, (steps, false));
-    assert_eq!(node.database.later_than(&known, true).unwrap(), (trails, false));
+    assert_eq!(node.database.later_than(&known).unwrap(), (trails, false));
 }
 
 #[test]
@@ -175,10 +173,7 @@ fn trails_reach_other_nodes_and_add_nothing_to_the_totals() {
     let rows = OwnTrails::new(NodeId::from_ulid(ulid::Ulid(1))).add(counts.latest(), NOW_S);
     nodes[0].database.put(&rows).unwrap();
     fetch(&mut nodes, 1, 0);
-    assert_eq!(
-        nodes[1].database.later_than(&Versions::new(), true).unwrap().0,
-        rows
-    );
+    assert_eq!(nodes[1].database.later_than(&Versions::new()).unwrap().0, rows);
     assert_eq!((rows.len(), nodes[1].report(KEPT_S, true).total.calls), (2, 0));
     nodes[1].database.prune(NOW_S + KEPT_S + 24 * HOUR_S).unwrap();
     assert!(nodes[1].database.versions().unwrap().is_empty());

@@ -1,7 +1,7 @@
 //! The trail of a tool or client: its last calls through all nodes, in order. Steps of time cannot tell that order. Pure.
 //!
 //! Trails travel and are stored as rows with the step length 0, one for each series, node and day. In place of a histogram, such a row
-//! has the end and the duration of each call. Nodes of 0.3 get none of these rows, because they would never remove them.
+//! has the end and the duration of each call.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, HashMap, VecDeque};

@@ -8,7 +8,6 @@ use std::time::Duration;
 use tokio::time::Instant;
 use troupe_protocol::access::Role;
 use troupe_protocol::api::Warning;
-use troupe_protocol::cluster::ClusterFormat;
 use troupe_protocol::console::{Attention, CallHistoryQuery};
 use troupe_protocol::error::Coded;
 use troupe_runtime::Deadline;
@@ -95,9 +94,6 @@ impl HistoryHandle {
     pub async fn dismiss(&self, id: &str) -> Result<(), HistoryError> {
         let verdict = self.verdict().await?;
         let found = verdict.find(id)?;
-        if !self.stores_troubles() {
-            return Err(HistoryError::EarlierRelease);
-        }
         let end = |subject: &Subject| {
             // The clock of another node may be ahead.
             let last_us = verdict.troubles.get(subject).map_or(0, Trouble::last_us);
@@ -114,7 +110,7 @@ impl HistoryHandle {
 
     /// Stores the troubles that have changed, unless a person has ended one meanwhile. For the leader.
     pub(crate) async fn store_troubles(&self) -> Result<(), WriteError> {
-        let Some(verdict) = self.verdict().await.ok().filter(|_| self.stores_troubles()) else {
+        let Ok(verdict) = self.verdict().await else {
             return Ok(());
         };
         if verdict.is_written.swap(true, Ordering::Relaxed) {
@@ -149,10 +145,6 @@ impl HistoryHandle {
                     .await
             }
         }
-    }
-
-    fn stores_troubles(&self) -> bool {
-        self.0.cluster.membership().format() >= ClusterFormat::V4
     }
 
     async fn verdict(&self) -> Result<Arc<Verdict>, HistoryError> {

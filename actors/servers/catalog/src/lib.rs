@@ -34,7 +34,6 @@ use std::sync::{Arc, OnceLock};
 use arc_swap::ArcSwap;
 use serde::{Deserialize, Serialize};
 use troupe_protocol::access::SecretName;
-use troupe_protocol::cluster::ClusterFormat;
 use troupe_protocol::server::ServerName;
 use troupe_protocol::server::catalog::Catalog;
 use troupe_protocol::server::recipe::BUILTIN_CATALOG;
@@ -47,7 +46,7 @@ use requests::StoredRequest;
 use source::{Position, Source};
 use troupe_cluster::ClusterHandle;
 use troupe_connections::upstream::UpstreamsHandle;
-use troupe_registry::{RegistryError, RegistryHandle};
+use troupe_registry::RegistryHandle;
 use troupe_runtime::Deadline;
 use troupe_secrets::vault::VaultHandle;
 use troupe_store::replicated::{RecordVersion, WRITE_WITHIN};
@@ -191,24 +190,6 @@ impl Catalogs {
         }
     }
 
-    /// Whether all nodes know the built-in catalogue and partial copies.
-    fn has_current_format(&self) -> bool {
-        self.parts.registry.cluster_format() >= ClusterFormat::V4
-    }
-
-    /// The record with which an administrator adds the built-in catalogue.
-    fn builtin_record(&self, name: &ServerName) -> Result<CatalogRecord, CatalogError> {
-        if name.as_str() != BUILTIN_CATALOG {
-            return Err(CatalogError::Invalid(format!(
-                "the built-in catalogue must have the name {BUILTIN_CATALOG}"
-            )));
-        }
-        if !self.has_current_format() {
-            return Err(RegistryError::EarlierRelease { field: "builtin" }.into());
-        }
-        Ok(CatalogRecord::builtin())
-    }
-
     /// The secrets to which catalogues refer.
     pub fn secrets(&self) -> Vec<SecretName> {
         let headers = self
@@ -237,6 +218,16 @@ impl Catalogs {
         self.records.show_everywhere().await;
         Ok(())
     }
+}
+
+/// The record with which an administrator adds the built-in catalogue.
+fn builtin_record(name: &ServerName) -> Result<CatalogRecord, CatalogError> {
+    if name.as_str() != BUILTIN_CATALOG {
+        return Err(CatalogError::Invalid(format!(
+            "the built-in catalogue must have the name {BUILTIN_CATALOG}"
+        )));
+    }
+    Ok(CatalogRecord::builtin())
 }
 
 async fn blocking<T: Send + 'static>(

@@ -14,7 +14,7 @@ use troupe_store::replicated::RecordVersion;
 
 use crate::draft::Draft;
 use crate::source::{Pass, Position, Source, Stop};
-use crate::{CatalogError, CatalogRecord, Catalogs, blocking};
+use crate::{CatalogError, CatalogRecord, Catalogs, blocking, builtin_record};
 
 /// The time of a step for which a person waits, and of one in the background. Each step makes all nodes fetch the copy.
 const STEP_BY_HAND: Duration = Duration::from_secs(30);
@@ -54,7 +54,7 @@ impl Catalogs {
                 read.and_then(|draft| checked(CatalogRecord::new(None), draft))
             }
             (None, None, true) if new.headers.is_empty() => {
-                let record = self.builtin_record(name)?;
+                let record = builtin_record(name)?;
                 self.write(name, &record, None).await?;
                 return Ok(self.shown(name.clone(), record));
             }
@@ -155,8 +155,7 @@ impl Catalogs {
             let path = self.path(&earlier.copy);
             draft = blocking(move || draft.add_copy(&path, only).map(|()| draft)).await?;
         }
-        // Nodes of release 0.3 would take a partial copy for the whole.
-        let has_steps = earlier.is_none_or(|earlier| earlier.unread.is_some()) && self.has_current_format();
+        let has_steps = earlier.is_none_or(|earlier| earlier.unread.is_some());
         let step = if how == Refresh::ByHand {
             STEP_BY_HAND
         } else {

@@ -7,7 +7,7 @@ use troupe_protocol::setup::CatalogSetup;
 use troupe_store::{RecordBatch, ReplicatedTree};
 
 use crate::source::Source;
-use crate::{CatalogError, CatalogRecord, Catalogs};
+use crate::{CatalogError, CatalogRecord, Catalogs, builtin_record};
 
 impl Catalogs {
     /// All catalogues; `None` for a file.
@@ -39,7 +39,7 @@ impl Catalogs {
                     "set either `url`, with any `headers`, or `builtin`".to_owned(),
                 ));
             }
-            Some(true) => self.builtin_record(name)?,
+            Some(true) => builtin_record(name)?,
             Some(false) => return Ok(known.filter(|known| !known.is_builtin)),
         };
         let same =

@@ -273,14 +273,14 @@ pub enum UpstreamError {
         reason: String,
         retry_in_ms: u64,
     },
-    /// As `CommandNotFound`, in a cluster of several nodes. From cluster format 4 on.
+    /// As `CommandNotFound`, in a cluster of several nodes.
     #[error("on node {node}, {}", Self::CommandNotFound { command: command.clone(), path: path.clone() })]
     CommandNotFoundOn {
         node: String,
         command: String,
         path: String,
     },
-    /// A long call goes on without its caller. From cluster format 4 on, as are the following.
+    /// A long call goes on without its caller.
     #[error(
         "{} at server {} has not ended, and continues as call {}; see `troupe call show {}`",
         .0.tool, .0.server, .0.id, .0.id

@@ -59,6 +59,8 @@ impl Planner {
         let membership = self.shared.cluster.membership();
         let long_up = self.note_members(&membership);
         let shared = &self.shared;
+        // A member that has not started since release 0.3 may have homes that it has not claimed. Until it has, servers keep the
+        // nodes that their names give them.
         if membership.format() < ClusterFormat::V4 || !shared.cluster.leads() {
             // An election changes no epoch.
             return Ok(UNSETTLED_PAUSE);

@@ -29,6 +29,7 @@ impl Shared {
 
     pub fn warnings(&self) -> Vec<Warning> {
         let (membership, registry) = (self.cluster.membership(), self.registry.view());
+        // The planner places nothing yet.
         if membership.format() < ClusterFormat::V4 {
             return Vec::new();
         }

@@ -2,7 +2,6 @@
 
 use std::collections::BTreeMap;
 
-use troupe_protocol::cluster::ClusterFormat;
 use troupe_protocol::server::Operation;
 
 use crate::draft::check::{CALL_TIMEOUT_MS_MAX, bounded, checked_tool_times};
@@ -20,20 +19,6 @@ pub(crate) fn change(
     }
     let before = std::mem::take(&mut operation.tool_answer_within_ms);
     operation.tool_answer_within_ms = checked_tool_times("tool_answer_within_ms", before, of_tools_ms)?;
-    Ok(())
-}
-
-/// Nodes of release 0.3 would make a repeated call twice, and drop the settings with their next change of the server.
-pub(crate) fn check_format(
-    of_server_ms: Option<u32>,
-    of_tools_ms: &BTreeMap<String, u32>,
-    format: ClusterFormat,
-) -> Result<(), RegistryError> {
-    let is_set = of_server_ms.iter().chain(of_tools_ms.values()).any(|ms| *ms > 0);
-    if is_set && format < ClusterFormat::V4 {
-        let field = "answer_within_ms";
-        return Err(RegistryError::EarlierRelease { field });
-    }
     Ok(())
 }
 
@@ -61,12 +46,9 @@ mod tests {
     }
 
     #[test]
-    fn long_times_and_earlier_releases_are_refused() {
+    fn long_times_are_refused() {
         let error = change(&mut Operation::default(), None, &of_export(3_600_001)).unwrap_err();
         assert!(error.to_string().contains("tool_answer_within_ms.export"));
         assert!(change(&mut Operation::default(), Some(3_600_001), &BTreeMap::new()).is_err());
-        assert!(check_format(None, &of_export(1), ClusterFormat::V3).is_err());
-        assert!(check_format(Some(0), &of_export(0), ClusterFormat::V3).is_ok());
-        assert!(check_format(Some(1), &of_export(1), ClusterFormat::V4).is_ok());
     }
 }

@@ -3,7 +3,6 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use troupe_protocol::access::{SecretName, User};
-use troupe_protocol::cluster::ClusterFormat;
 use troupe_protocol::server::ServerName;
 use troupe_store::replicated::LooseRecord;
 use troupe_store::{RecordBatch, StoreError};
@@ -53,8 +52,6 @@ fn origin_of(record: &ServerRecord) -> String {
 /// The belongings as they are after the changes in `batch`.
 pub(crate) struct Belongings {
     pub aside: SetAsideTree,
-    /// Otherwise what is taken is deleted.
-    sets_aside: bool,
     /// The secrets of accounts by server, read at the first use.
     accounts: Option<BTreeMap<String, Vec<LooseRecord>>>,
     /// Holds while `accounts` is complete.
@@ -65,10 +62,9 @@ pub(crate) struct Belongings {
 }
 
 impl Belongings {
-    pub fn new(aside: &SetAsideTree, format: Option<ClusterFormat>) -> Self {
+    pub fn new(aside: &SetAsideTree) -> Self {
         Self {
             aside: aside.clone(),
-            sets_aside: format >= Some(ClusterFormat::V4),
             accounts: None,
             all_accounts_seen: RecordBatch::default(),
             added_secrets: BTreeSet::new(),
@@ -79,9 +75,7 @@ impl Belongings {
 
     fn accounts(&mut self) -> Result<&mut BTreeMap<String, Vec<LooseRecord>>, StoreError> {
         if self.accounts.is_none() {
-            if self.sets_aside {
-                self.all_accounts_seen = self.aside.unless_connected()?;
-            }
+            self.all_accounts_seen = self.aside.unless_connected()?;
             let mut accounts: BTreeMap<String, Vec<LooseRecord>> = BTreeMap::new();
             for record in self
                 .aside
@@ -156,16 +150,6 @@ impl Belongings {
                 // A call that ran during the removal of a former server may have left them.
                 None => drop(self.take(&record.name, &[ACCEPTED_TOOLS]).map_err(failed)?),
                 Some(before) if origin_of(before) != origin_of(record) => {
-                    if !self.sets_aside && self.has_accounts_at(&record.name).map_err(failed)? {
-                        let field = if record.operation.is_process() {
-                            "command"
-                        } else {
-                            "url"
-                        };
-                        let detail = "cannot get another origin yet, because the server's personal accounts would be deleted; \
-                                      first finish the upgrade of all nodes";
-                        return Err(RegistryError::field(field, detail));
-                    }
                     self.change_origin(before, record).map_err(failed)?;
                 }
                 Some(_) => continue,
@@ -250,9 +234,7 @@ impl Belongings {
             return Ok(());
         }
         summary.accounts = items.iter().filter_map(account_in).collect::<BTreeSet<_>>().len();
-        if self.sets_aside {
-            self.aside.put(&mut self.batch, &summary, items)?;
-        }
+        self.aside.put(&mut self.batch, &summary, items)?;
         self.taken.push(summary);
         Ok(())
     }

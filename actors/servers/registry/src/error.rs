@@ -1,6 +1,7 @@
 //! What can be wrong with a request to the registry.
 
 use troupe_protocol::access::TemplateError;
+use troupe_protocol::cluster::FormatError;
 use troupe_protocol::error::{Code, Coded};
 use troupe_protocol::server::{FieldError, InvalidServerName, ServerName};
 
@@ -70,11 +71,8 @@ pub enum RegistryError {
         detail: String,
     },
     /// A setting needs a newer format of the cluster.
-    #[error(
-        "some nodes run a release that cannot use `{field}`; upgrade all nodes first. `troupe node list` shows \
-         their versions"
-    )]
-    EarlierRelease { field: &'static str },
+    #[error(transparent)]
+    Format(#[from] FormatError),
     /// A reference to a secret cannot be read.
     #[error("`{field}`: {source}")]
     Template {
@@ -168,7 +166,7 @@ impl Coded for RegistryError {
             Self::VersionNotFound { .. } => Code::VersionNotFound,
             Self::Manifest(_) | Self::OtherManifest { .. } => Code::InvalidManifest,
             Self::Field { .. } | Self::Query { .. } | Self::Limit(_) => Code::InvalidField,
-            Self::EarlierRelease { .. } => Code::WireVersionUnsupported,
+            Self::Format(error) => error.code(),
             Self::Template { .. } => Code::InvalidSecretTemplate,
             Self::Disabled { .. } => Code::ServerDisabled,
             Self::NoTransport { .. } => Code::NoTransport,

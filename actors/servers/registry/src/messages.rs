@@ -15,7 +15,6 @@ use troupe_protocol::server::{
 use troupe_runtime::{AskError, Deadline, Mailbox, Reply};
 use troupe_store::Store;
 
-use crate::answer_within;
 use crate::error::RegistryError;
 use crate::import::ImportContext;
 use crate::placement::PlacementSettings;
@@ -153,7 +152,7 @@ impl RegistryHandle {
         )
     }
 
-    /// The format of the cluster, which decides what a server may have.
+    /// The format of the cluster, which decides whether servers are placed.
     pub fn cluster_format(&self) -> ClusterFormat {
         (self.format)()
     }
@@ -220,9 +219,7 @@ impl RegistryHandle {
     /// # Errors
     /// When the name is taken or no slug, a field is wrong, or the entry or its secrets cannot be stored.
     pub async fn register(&self, new: NewServer, by: &Principal) -> Result<Arc<ServerEntry>, RegistryError> {
-        let format = self.cluster_format();
-        PlacementSettings::of_new(&new).check_format(format)?;
-        answer_within::check_format(new.answer_within_ms, &new.tool_answer_within_ms, format)?;
+        PlacementSettings::of_new(&new).check_format(self.cluster_format())?;
         let (new, owner) = (Box::new(new), by.name.clone());
         self.change(
             |reply| RegistryMessage::Register { new, owner, reply },
@@ -253,9 +250,7 @@ impl RegistryHandle {
         name: &ServerName,
         patch: ServerPatch,
     ) -> Result<Arc<ServerEntry>, RegistryError> {
-        let format = self.cluster_format();
-        PlacementSettings::of_patch(&patch).check_format(format)?;
-        answer_within::check_format(patch.answer_within_ms, &patch.tool_answer_within_ms, format)?;
+        PlacementSettings::of_patch(&patch).check_format(self.cluster_format())?;
         let (name, patch) = (name.clone(), Box::new(patch));
         self.change(
             |reply| RegistryMessage::Update { name, patch, reply },

@@ -1,6 +1,5 @@
 //! The setting that says which headers of a client a server gets.
 
-use troupe_protocol::cluster::ClusterFormat;
 use troupe_protocol::server::{Operation, Transport, may_pass_header};
 use troupe_protocol::text::shortened;
 
@@ -12,15 +11,11 @@ const NAMES_MAX: usize = 16;
 const NAME_BYTES_MAX: usize = 200;
 
 /// Checks the names in an operation that has its final transport, and gives them their stored form.
-pub(crate) fn check(operation: &mut Operation, format: Option<ClusterFormat>) -> Result<(), RegistryError> {
+pub(crate) fn check(operation: &mut Operation) -> Result<(), RegistryError> {
     let refused = |detail: &str| Err(RegistryError::field(FIELD, detail.to_owned()));
     let names = &mut operation.pass_headers;
     if names.is_empty() {
         return Ok(());
-    }
-    // Nodes of release 0.3 would ignore the setting, and drop it with their next change of the server.
-    if format < Some(ClusterFormat::V4) {
-        return Err(RegistryError::EarlierRelease { field: FIELD });
     }
     let Some(
         Transport::StreamableHttp { headers, .. }
@@ -76,10 +71,9 @@ mod tests {
     }
 
     #[test]
-    fn names_are_stored_once_in_lower_case_when_all_nodes_know_them() {
+    fn names_are_stored_once_in_lower_case() {
         let mut operation = passing("X-Tenant,Region,x-tenant");
-        assert!(check(&mut operation, Some(ClusterFormat::V3)).is_err());
-        check(&mut operation, Some(ClusterFormat::V4)).unwrap();
+        check(&mut operation).unwrap();
         assert_eq!(operation.pass_headers, ["region", "x-tenant"]);
     }
 
@@ -96,7 +90,7 @@ mod tests {
             (passing(&["x"; NAMES_MAX + 1].join(",")), "more than 16"),
             (without_url, "with a URL"),
         ] {
-            let error = check(&mut operation, Some(ClusterFormat::V4)).unwrap_err();
+            let error = check(&mut operation).unwrap_err();
             assert!(error.to_string().contains(words), "{error}");
         }
     }

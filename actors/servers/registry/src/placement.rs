@@ -44,12 +44,12 @@ impl PlacementSettings {
         }
     }
 
-    /// Nodes of release 0.3 would ignore these settings, and drop them with their next change of the server.
+    /// Nothing is placed while a member has not started since release 0.3, so these settings would have no effect.
     pub fn check_format(&self, format: ClusterFormat) -> Result<(), RegistryError> {
-        match self.first_set() {
-            Some(field) if format < ClusterFormat::V4 => Err(RegistryError::EarlierRelease { field }),
-            _ => Ok(()),
+        if self.first_set().is_some() {
+            format.require(ClusterFormat::V4, "setting `on`, `stateless` or `replicas`")?;
         }
+        Ok(())
     }
 
     /// Applies the settings to an operation that has its final transport.

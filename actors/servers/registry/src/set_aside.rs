@@ -1,12 +1,11 @@
 //! What removals and changes of origin have taken. It is kept for seven days, sealed as before, where nothing uses or lists it.
 //!
-//! State: replicated (tree `set_aside`), from cluster format 4 on.
+//! State: replicated (tree `set_aside`).
 
 use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 use troupe_protocol::access::User;
-use troupe_protocol::cluster::ClusterFormat;
 use troupe_protocol::server::{ServerName, Transport};
 use troupe_protocol::time::Timestamp;
 use troupe_store::replicated::{Conflict, LooseRecord, RecordVersion};
@@ -241,7 +240,6 @@ impl SetAsideTree {
         &self,
         server: &ServerName,
         transport: Option<&Transport>,
-        format: ClusterFormat,
     ) -> Result<RecordBatch, WriteError> {
         let (mut batch, key) = (RecordBatch::default(), server_key(server));
         let Some(version) = self.version_at_origin(server, transport) else {
@@ -249,10 +247,8 @@ impl SetAsideTree {
             return Err(Conflict { tree, key }.into());
         };
         self.servers.guard_into(&mut batch, &key, Some(version));
-        if format >= ClusterFormat::V4 {
-            self.tree
-                .put_into(&mut batch, CONNECTED_KEY, &Record::Connected(fastrand::u64(..)))?;
-        }
+        self.tree
+            .put_into(&mut batch, CONNECTED_KEY, &Record::Connected(fastrand::u64(..)))?;
         Ok(batch)
     }
 

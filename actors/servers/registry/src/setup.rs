@@ -15,7 +15,6 @@ use troupe_protocol::server::{
 };
 use troupe_store::{RecordBatch, Store, WriteError};
 
-use crate::answer_within;
 use crate::belongings::Belongings;
 use crate::draft::check::check_accounts;
 use crate::draft::{self, DraftTransport, DraftValue, DraftValues, LOCAL_NAMESPACE, seal};
@@ -55,9 +54,9 @@ impl RegistryDraft {
     ) -> Result<Self, RegistryError> {
         let mut kept = RegistryStorage::new(store);
         let mut state = kept.read().await.map_err(|error| RegistryError::store(&error))?;
-        (state.capacity, state.format) = (capacity, Some(format));
+        state.capacity = capacity;
         Ok(Self {
-            belongings: Belongings::new(&kept.aside, Some(format)),
+            belongings: Belongings::new(&kept.aside),
             kept,
             state,
             documents: Documents::new(store),
@@ -235,18 +234,13 @@ impl RegistryDraft {
         by: &str,
     ) -> Result<Vec<SecretName>, RegistryError> {
         PlacementSettings::of_new(wanted).check_format(self.format)?;
-        answer_within::check_format(
-            wanted.answer_within_ms,
-            &wanted.tool_answer_within_ms,
-            self.format,
-        )?;
         let named = NewServer {
             name: Some(name.to_owned()),
             ..wanted.clone()
         };
         let (mut new, _) = registration_of(named, by.to_owned(), &*self.sealer, keep_values)?;
         check_accounts(&mut new.operation, wanted.accounts)?;
-        passed_headers::check(&mut new.operation, self.state.format)?;
+        passed_headers::check(&mut new.operation)?;
         let known = self.state.servers().get(name).cloned();
         if let Some(known) = &known {
             let (operation, former) = (&mut new.operation, &known.operation);
@@ -256,7 +250,7 @@ impl RegistryDraft {
             if former.sharing_chosen.is_none() && operation.sharing == former.sharing {
                 operation.sharing_chosen = None;
             } else if former.sharing_chosen.is_some() && wanted.sharing.is_none() {
-                operation.sharing_chosen = self.state.sharing_not_chosen();
+                operation.sharing_chosen = Some(false);
             }
             if let Some(current) = known
                 .entry()

@@ -51,7 +51,7 @@ pub fn child(
     format: CurrentFormat,
 ) -> Result<(ChildSpec, RegistryHandle), StoreError> {
     let mailbox = Mailbox::new(system, ActorPath::new("node/registry"), MAILBOX_MESSAGES_MAX);
-    let (handle, shared) = RegistryHandle::new(mailbox.clone(), store.clone(), Arc::clone(&format));
+    let (handle, shared) = RegistryHandle::new(mailbox.clone(), store.clone(), format);
     let store = store.clone();
     let spec = ChildSpec::actor(mailbox, move || RegistryActor {
         state: RegistryState::default(),
@@ -60,7 +60,6 @@ pub fn child(
         sealer: Arc::clone(&sealer),
         shared: Arc::clone(&shared),
         capacity,
-        format: Arc::clone(&format),
     });
     Ok((spec, handle))
 }
@@ -73,7 +72,6 @@ pub struct RegistryActor {
     sealer: Arc<dyn SecretSealer>,
     shared: Arc<RegistryContext>,
     capacity: Capacity,
-    format: CurrentFormat,
 }
 
 impl Actor for RegistryActor {
@@ -361,8 +359,7 @@ impl RegistryActor {
         secrets: Secrets,
         guards: Option<(ServerName, RecordBatch)>,
     ) -> Result<Vec<Part>, RegistryError> {
-        let mut of_servers =
-            Belongings::new(&self.kept.aside, self.state.format).follow(&self.state, change)?;
+        let mut of_servers = Belongings::new(&self.kept.aside).follow(&self.state, change)?;
         if let Some((server, guards)) = guards {
             of_servers.entry(server).or_default().append(guards);
         }
@@ -408,7 +405,6 @@ impl RegistryActor {
 
     /// Applies the latest changes, and sends their events.
     async fn refresh(&mut self) -> Result<(), RegistryError> {
-        self.state.format = Some((self.format)());
         let events = self
             .catch_up()
             .await

@@ -9,7 +9,6 @@ use std::sync::Arc;
 use troupe_outbound::ConnectOptions;
 use troupe_protocol::access::SecretName;
 use troupe_protocol::capacity::Capacity;
-use troupe_protocol::cluster::ClusterFormat;
 use troupe_protocol::error::Code;
 use troupe_protocol::server::catalog::SetupInput;
 use troupe_protocol::server::validate::breaks_line;
@@ -80,8 +79,6 @@ pub(crate) struct RegistryState {
     pub taken_folders: BTreeSet<String>,
     /// The settings of this node.
     pub capacity: Capacity,
-    /// The format of the cluster, once it is known.
-    pub format: Option<ClusterFormat>,
 }
 
 impl RegistryState {
@@ -145,15 +142,10 @@ impl RegistryState {
         Ok(())
     }
 
-    /// `sharing_chosen` of a new server without `sharing`. Nodes of release 0.3 would share its sessions all the same.
-    pub fn sharing_not_chosen(&self) -> Option<bool> {
-        (self.format >= Some(ClusterFormat::V4)).then_some(false)
-    }
-
     pub fn register(&self, mut new: Registration, now: Timestamp) -> Result<Change, RegistryError> {
-        new.operation.sharing_chosen = new.operation.sharing_chosen.or(self.sharing_not_chosen());
+        new.operation.sharing_chosen = new.operation.sharing_chosen.or(Some(false));
         check_accounts(&mut new.operation, None)?;
-        passed_headers::check(&mut new.operation, self.format)?;
+        passed_headers::check(&mut new.operation)?;
         placement::follow_transport(&mut new.operation, None);
         self.check_new(&new.name, &new.manifest.name)?;
         if self.taken_folders.contains(new.name.as_str()) {
@@ -270,7 +262,7 @@ impl RegistryState {
         if let Some(names) = &patch.pass_headers {
             operation.pass_headers.clone_from(names);
         }
-        passed_headers::check(operation, self.format)?;
+        passed_headers::check(operation)?;
         PlacementSettings::of_patch(patch).apply(operation)?;
         placement::follow_transport(operation, Some(&before.operation));
         if ConnectOptions::of(operation) != options {
@@ -336,7 +328,7 @@ impl RegistryState {
         push_version(&mut record, manifest, now);
         request_restart(&mut operation, now);
         placement::follow_transport(&mut operation, Some(&record.operation));
-        passed_headers::check(&mut operation, self.format)?;
+        passed_headers::check(&mut operation)?;
         record.operation = operation;
         Ok(self.updated_with_secrets(record, now))
     }

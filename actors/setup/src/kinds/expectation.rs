@@ -2,7 +2,6 @@
 
 use std::collections::BTreeMap;
 
-use troupe_protocol::cluster::ClusterFormat;
 use troupe_protocol::error::Code;
 use troupe_protocol::setup::{Expectation, Setup};
 use troupe_store::{ReplicatedTree, Store};
@@ -48,7 +47,7 @@ impl Kind for Expectations {
     }
 
     fn record(
-        context: &Context<'_>,
+        _: &Context<'_>,
         name: &str,
         wanted: &Expectation,
         _: Option<Expectation>,
@@ -58,9 +57,7 @@ impl Kind for Expectations {
             let code = Code::InvalidSetup;
             return Err(ObjectError::Refused { code, text });
         }
-        // Older nodes would apply setups without checking it.
-        let is_stored = context.parts.registry.cluster_format() >= ClusterFormat::V4;
-        Ok(is_stored.then(|| wanted.clone()))
+        Ok(Some(wanted.clone()))
     }
 
     fn advice_if_full() -> String {

@@ -7,7 +7,7 @@ use troupe_protocol::server::ServerName;
 use troupe_protocol::setup::Setup;
 use troupe_protocol::virtual_server::VirtualDefinition;
 use troupe_registry::VirtualServer;
-use troupe_registry::virtual_servers::{VIRTUAL_SERVERS_MAX, check_format};
+use troupe_registry::virtual_servers::VIRTUAL_SERVERS_MAX;
 use troupe_store::ReplicatedTree;
 
 use super::{Context, Kind, ObjectError};
@@ -59,7 +59,6 @@ impl Kind for VirtualServers {
         {
             return Ok(known);
         }
-        check_format(wanted, context.parts.registry.cluster_format()).map_err(ObjectError::of)?;
         Ok(Some(server))
     }
 

@@ -56,11 +56,14 @@ pub(super) async fn build(
             revoked.map(drop).map_err(|error| ServiceError::from(&error))
         })
     }));
-    let events_max = config.audit.entries_max.get();
+    let audit_settings = AuditSettings {
+        events_max: config.audit.entries_max.get(),
+        age_max: config.audit.age_ms_max.millis(),
+    };
     let (audit_log, audit_child) =
-        audit::actor(system, top.child("audit"), store, AuditSettings { events_max })?;
+        audit::actor(system, top.child("audit"), store, cluster.clone(), audit_settings)?;
     audit_log.follow(access.policy().clone());
-    audit_log.replicate(store, cluster.clone(), config.audit.age_ms_max.millis());
+    store.set_hook(Arc::new(audit_log.clone()));
     let key_source = settings::vault_key(config, ground.cluster_key.as_bytes())?;
     let vault_key = key_peers::share(VaultKey::open(store, key_source).await?, cluster);
     let (vault, vault_child) =
@@ -83,14 +86,7 @@ pub(super) async fn build(
         access.policy().clone(),
         settings::kept(config),
     )?;
-    let (guards, guards_child) = guards::actor(
-        system,
-        top.child("guards"),
-        store,
-        cluster.clone(),
-        vault.clone(),
-        kept,
-    )?;
+    let (guards, guards_child) = guards::actor(system, top.child("guards"), store, vault.clone(), kept)?;
     let (call_records, call_records_child) = build_call_records(config, ground)?.unzip();
     let history = HistoryHandle::new(
         store,

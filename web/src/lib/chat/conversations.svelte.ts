@@ -4,7 +4,7 @@ import { exactInteger } from "$lib/approvals/arguments";
 import { live } from "$lib/live.svelte";
 import { poll } from "$lib/poll";
 import { Resource } from "$lib/resource.svelte";
-import type { ApprovalDecision, Conversation, ConversationPatch, ConversationSummary, FormReply, FoundConversation, LiveEvent, NewConversation, Page, SayAccepted, SayRequest, Turn } from "$lib/types";
+import type { ApprovalDecision, Conversation, ConversationPatch, ConversationSummary, FormReply, FoundConversation, LiveEvent, NewConversation, Page, SayRequest, Turn } from "$lib/types";
 import { forgetDraft } from "./drafts";
 import { afterReplacing, applyEvent, isFinal, mergeHistory, openTurn } from "./turns";
 
@@ -117,11 +117,10 @@ export class OpenConversation {
     if (live.state !== "open") await this.#read();
   }
 
-  /** Approves or rejects the calls at which the last turn pauses. Returns the turn that continues: a new one while older nodes run. */
-  async decide(decision: ApprovalDecision): Promise<string> {
-    const { turn_id } = await post<SayAccepted>(path`/conversations/${this.id}/approval`, decision);
+  /** Approves or rejects the calls at which the last turn pauses. */
+  async decide(decision: ApprovalDecision): Promise<void> {
+    await post(path`/conversations/${this.id}/approval`, decision);
     if (live.state !== "open") await this.#read();
-    return turn_id;
   }
 
   /** Replies to the form of a server. */

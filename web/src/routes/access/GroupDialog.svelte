@@ -28,9 +28,7 @@
   async function save() {
     try {
       if (!before && !isCreated && taken.includes(name.trim())) throw new Error(`The group ${name.trim()} already exists. Edit that group instead.`);
-      // Nodes of earlier releases refuse these fields.
-      const delegation = owns.length > 0 || audits || before?.owns || before?.audits ? { owns, audits } : {};
-      const { name: saved } = await groups.put({ name: name.trim(), claims, ...delegation, ...(plans || before?.plans ? { plans } : {}) });
+      const { name: saved } = await groups.put({ name: name.trim(), claims, owns, audits, plans });
       isCreated = true;
       // Another administrator may have changed users since the dialog was opened.
       for (const change of membershipChanges(saved, members, await users.list())) {

@@ -165,8 +165,7 @@
     try {
       await choiceStored;
       if (allowed.length > 0) await conversations.changeAllowed(target.id, (tools) => [...tools, ...allowed]);
-      const turnId = await target.decide(decision);
-      if (turnId !== decision.turn_id && pausedAloud?.turnId === decision.turn_id) pausedAloud = { turnId, said: "" };
+      await target.decide(decision);
       return true;
     } catch (error) {
       toasts.failed("Decision not sent", error);

@@ -119,8 +119,7 @@
       call_timeout_ms: timeout ?? 0,
       start_timeout_ms: startTimeout ?? 0,
       tool_timeouts_ms: changeOfToolTimes(server.operation.tool_timeouts_ms, toolTimes),
-      // Sent only if changed, because a node of an earlier release refuses the field.
-      answer_within_ms: answerWithin === (server.operation.answer_within_ms ?? null) ? undefined : (answerWithin ?? 0),
+      answer_within_ms: answerWithin ?? 0,
       tool_answer_within_ms: changeOfToolTimes(server.operation.tool_answer_within_ms, toolAnswerTimes),
     };
     await registry.change(name, change);

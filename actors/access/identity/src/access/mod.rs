@@ -46,7 +46,7 @@ mod view;
 #[cfg(test)]
 mod tests;
 
-pub use directory::{DirectoryDraft, INVITATION_TTL, Noted, ProofTerms, Statement};
+pub use directory::{DirectoryDraft, INVITATION_TTL, ProofTerms, Statement};
 pub use directory::{Provision, Provisioned, ProvisionedKind};
 pub use error::AccessError;
 pub use first_start::{FirstStart, prepare, prepare_joined};

@@ -52,8 +52,9 @@ impl Bed {
         let system = System::new(SystemConfig::default());
         let policy = PolicyHandle::default();
         policy.publish(policy_of(&[rule(1, &[])]));
-        let settings = AuditSettings { events_max: 1_000 };
-        let (audit, _) = audit::actor(&system, ActorPath::new("node/audit"), &store, settings).unwrap();
+        let settings = AuditSettings::default();
+        let (audit, _) =
+            audit::actor(&system, ActorPath::new("node/audit"), &store, alone(), settings).unwrap();
         let vault_key = VaultKey::open(&store, KeySource::File).await.unwrap();
         let (vault, _) = vault::actor(
             &system,
@@ -79,7 +80,7 @@ impl Bed {
         )
         .unwrap();
         let path = ActorPath::new("node/guards");
-        let (guards, _) = guards::actor(&system, path, &store, alone(), vault, kept).unwrap();
+        let (guards, _) = guards::actor(&system, path, &store, vault, kept).unwrap();
         let approvals = ApprovalsHandle::new(&store, policy.clone(), audit, guards, |_| false);
         let gate = CallGate::default();
         gate.follow(policy);

@@ -5,7 +5,6 @@ use std::time::Duration;
 
 use troupe_cluster::ClusterHandle;
 use troupe_protocol::access::{AuditEvent, AuditId};
-use troupe_protocol::cluster::ClusterFormat;
 use troupe_runtime::Deadline;
 use troupe_store::replicated::{Addition, WRITE_WITHIN};
 use troupe_store::{RecordBatch, ReplicatedTree, Store, StoreError, WriteError};
@@ -52,11 +51,6 @@ impl Chain {
             cluster,
             age_max,
         }
-    }
-
-    /// Whether all members know the chain.
-    pub(super) fn is_in_use(&self) -> bool {
-        self.cluster.membership().format() >= ClusterFormat::V4
     }
 
     pub(super) fn head(&self) -> Result<ChainHead, StoreError> {

@@ -62,17 +62,12 @@ impl PastUsers {
 }
 
 impl AuditHandle {
-    fn chain_for_erasure(&self) -> Result<Chain, AuditError> {
-        let chain = self.chain().cloned();
-        chain.ok_or(AuditError::EarlierRelease { what: "an erasure" })
-    }
-
     /// Reads the whole chain.
     ///
     /// # Errors
-    /// When the cluster has no chain yet, or the store fails.
+    /// When the store fails.
     pub async fn past_users(&self) -> Result<PastUsers, AuditError> {
-        let chain = self.chain_for_erasure()?;
+        let chain = self.chain().clone();
         look_up(move || {
             let mut past = PastUsers::default();
             for record in chain.records.scan_prefix("") {
@@ -90,9 +85,10 @@ impl AuditHandle {
     /// Puts the pseudonym into the chain, whose digests stay as they are. Returns the number of changed entries.
     ///
     /// # Errors
-    /// When the cluster has no chain yet, or a write fails.
+    /// When a write fails.
     pub async fn erase_in_chain(&self, erasure: &Erasure) -> Result<usize, AuditError> {
-        let (chain, erasure) = (self.chain_for_erasure()?, erasure.clone());
+        let chain = self.chain().clone();
+        let erasure = erasure.clone();
         let store = chain.store.clone();
         let (batches, entries) = look_up(move || Ok(chain.erasing(&erasure)?)).await?;
         for batch in batches {

@@ -15,8 +15,6 @@ pub enum AuditError {
         /// The most.
         limit_max: u32,
     },
-    #[error("{what} requires that all nodes run release 0.4 or later")]
-    EarlierRelease { what: &'static str },
     #[error(transparent)]
     Store(#[from] StoreError),
     /// The actor did not answer.
@@ -33,7 +31,7 @@ pub enum AuditError {
 impl Coded for AuditError {
     fn code(&self) -> Code {
         match self {
-            Self::Limit { .. } | Self::EarlierRelease { .. } => Code::InvalidField,
+            Self::Limit { .. } => Code::InvalidField,
             Self::Store(error) => error.code(),
             Self::Ask(error) => error.code(),
             Self::Write { code, .. } => *code,

@@ -26,7 +26,7 @@ const SELF_SERVICE: [&str; 3] = ["key.create", "key.rotate", "account.connect"];
 
 impl WriteHook for AuditHandle {
     fn watches(&self, change: &RecordChange) -> bool {
-        kind_of(change).is_some() && self.chain().is_some()
+        kind_of(change).is_some()
     }
 
     fn prepare(&self, replacements: &[Replacement]) -> Result<Addition, WriteError> {
@@ -39,9 +39,9 @@ impl WriteHook for AuditHandle {
         for entry in entries_of(replacements, |id| self.name_of(id)) {
             entries.push(as_requested(entry, &request.action));
         }
-        let Some(chain) = self.chain().filter(|_| !entries.is_empty()) else {
+        if entries.is_empty() {
             return Ok(Addition::default());
-        };
+        }
         let is_of_admin = act.is_some() && request.principal.may(Role::Admin);
         let own = entries
             .iter()
@@ -70,7 +70,7 @@ impl WriteHook for AuditHandle {
         common.action.clear();
         common.subject.clear();
         let actions: Vec<String> = entries.iter().map(|entry| entry.action.clone()).collect();
-        let batch = chain.appending(&common, entries)?;
+        let batch = self.chain().appending(&common, entries)?;
         let log = self.clone();
         let written = move || {
             if let Some(spender) = spender {

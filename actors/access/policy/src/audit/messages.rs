@@ -4,10 +4,7 @@ use std::borrow::Cow;
 use std::fmt::Display;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, OnceLock};
-use std::time::Duration;
 
-use tokio::sync::broadcast;
-use troupe_cluster::ClusterHandle;
 use troupe_protocol::access::{
     AuditEvent, AuditId, AuditOutcome, AuditPage, AuditPerson, AuditQuery, AuditVerification, Principal,
     Role, UserId,
@@ -15,7 +12,7 @@ use troupe_protocol::access::{
 use troupe_protocol::text::shortened;
 use troupe_protocol::time::Timestamp;
 use troupe_runtime::{Deadline, Mailbox, Reply, trace};
-use troupe_store::{Store, StoreError, TypedTree};
+use troupe_store::{StoreError, TypedTree};
 use ulid::Ulid;
 
 use super::act::{Act, noun_of};
@@ -26,8 +23,6 @@ use crate::PolicyHandle;
 
 const SUBJECT_CHARS_MAX: usize = 300;
 const DETAIL_CHARS_MAX: usize = 2_000;
-/// Events that wait for a subscriber.
-const UNREAD_EVENTS_MAX: usize = 256;
 /// Refusals of a caller that the local log gets in one period.
 const REFUSALS_LOGGED_MAX: u64 = 10;
 /// The action of a refused request, and of a count of them.
@@ -174,9 +169,8 @@ impl Counters {
 }
 
 /// What else handle and actor share.
-#[derive(Default)]
 pub(super) struct Shared {
-    pub chain: OnceLock<Chain>,
+    pub chain: Chain,
     pub tallies: Tallies,
 }
 
@@ -189,7 +183,6 @@ pub struct AuditHandle {
     pub(super) shared: Arc<Shared>,
     /// Names the users behind keys and accounts.
     policy: Arc<OnceLock<PolicyHandle>>,
-    recorded: broadcast::Sender<AuditEvent>,
 }
 
 impl AuditHandle {
@@ -197,14 +190,15 @@ impl AuditHandle {
         mailbox: Mailbox<AuditMessage>,
         tree: TypedTree<AuditEvent>,
         counters: Arc<Counters>,
+        chain: Chain,
     ) -> Self {
+        let tallies = Tallies::default();
         Self {
             mailbox,
             tree,
             counters,
-            shared: Arc::default(),
+            shared: Arc::new(Shared { chain, tallies }),
             policy: Arc::default(),
-            recorded: broadcast::Sender::new(UNREAD_EVENTS_MAX),
         }
     }
 
@@ -214,22 +208,9 @@ impl AuditHandle {
         let _ = self.policy.set(policy);
     }
 
-    /// Writes changes to the chain from now on, and keeps them for `age_max`.
-    pub fn replicate(&self, store: &Store, cluster: ClusterHandle, age_max: Duration) {
-        self.shared
-            .chain
-            .get_or_init(|| Chain::new(store, cluster, age_max));
-        store.set_hook(Arc::new(self.clone()));
-    }
-
-    /// The replicated entries, once all members know them.
-    pub fn chain(&self) -> Option<&Chain> {
-        self.shared.chain.get().filter(|chain| chain.is_in_use())
-    }
-
-    /// This node's events from now on, without their final IDs, until the cluster has a chain.
-    pub fn subscribe(&self) -> broadcast::Receiver<AuditEvent> {
-        self.recorded.subscribe()
+    /// The replicated entries.
+    pub fn chain(&self) -> &Chain {
+        &self.shared.chain
     }
 
     /// Records an event with the current time and trace. Never waits and never fails: an event without room is counted
@@ -240,9 +221,6 @@ impl AuditHandle {
             false => AuditMessage::Record,
         };
         let event = self.completed(event);
-        if self.chain().is_none() {
-            let _ = self.recorded.send(event.clone()); // fails without a subscriber
-        }
         if let Err(error) = self.mailbox.tell(message(Box::new(event))) {
             self.counters.lose(1, &error.to_string());
         }
@@ -261,7 +239,7 @@ impl AuditHandle {
         let is_administrative = ADMINISTRATIVE
             .iter()
             .any(|listed| *listed == noun || *listed == event.action);
-        if !is_administrative || event.outcome != AuditOutcome::Succeeded || self.chain().is_none() {
+        if !is_administrative || event.outcome != AuditOutcome::Succeeded {
             return false;
         }
         let spender = format!("{} {noun}", event.principal.identity());
@@ -315,22 +293,16 @@ impl AuditHandle {
         let keys = query.principal.as_deref().map(|user| self.keys_of(user));
         let keys = keys.unwrap_or_default();
         let person = query.person.as_deref().and_then(|name| self.id_of(name));
-        let chain = self.chain().cloned();
-        if chain.is_none() && query.person.is_some() {
-            return Err(AuditError::EarlierRelease { what: "`person`" });
-        }
-        look_up(move || query::list(&tree, chain.as_ref(), &query, &keys, person, total)).await
+        let chain = self.chain().clone();
+        look_up(move || query::list(&tree, &chain, &query, &keys, person, total)).await
     }
 
     /// Checks this node's copy of the chain, and that a record has the digest `contains`.
     ///
     /// # Errors
-    /// When the cluster has no chain yet, or the store fails.
+    /// When the store fails.
     pub async fn verify(&self, contains: Option<String>) -> Result<AuditVerification, AuditError> {
-        let chain = self.chain().cloned();
-        let chain = chain.ok_or(AuditError::EarlierRelease {
-            what: "a check of the audit log",
-        })?;
+        let chain = self.chain().clone();
         look_up(move || Ok(chain.verify(contains.as_deref())?)).await
     }
 

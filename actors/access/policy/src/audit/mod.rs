@@ -4,7 +4,7 @@
 //! way of writing can differ or lose them. Each record has the digest of the one before it. The entry of a restore also has the head of
 //! the backup's chain. Administrative actions that change no such record join through the actor.
 //!
-//! **The local log** has users' own activity, failures and refusals, and all events while a member does not know the chain.
+//! **The local log** has users' own activity, failures and refusals, and all events from before release 0.4.
 //! Recording never waits and never fails: an event goes into the actor's mailbox. If the mailbox is full, the event is counted as lost,
 //! and the loss is logged. The actor writes events in batches, one at a time. Beyond [`AuditSettings::events_max`], the oldest events are
 //! removed.
@@ -21,6 +21,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use serde_json::json;
+use troupe_cluster::ClusterHandle;
 use troupe_protocol::access::AuditEvent;
 use troupe_protocol::text::counted;
 
@@ -63,19 +64,25 @@ const MAILBOX_MESSAGES_MAX: u32 = 4096;
 const APPEND_WITHIN: Duration = Duration::from_secs(3);
 /// The chain gets one count of refusals for each caller in this time.
 const PERIOD: Duration = Duration::from_secs(600);
+const AGE_MAX_DEFAULT: Duration = Duration::from_hours(365 * 24);
 const AUDIT_TREE: &str = "audit";
 const AUDIT_SCHEMA: u16 = 1;
 
 /// The size of the log.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct AuditSettings {
-    /// The most events.
+    /// The most events in the local log.
     pub events_max: u64,
+    /// How long the chain keeps its entries.
+    pub age_max: Duration,
 }
 
 impl Default for AuditSettings {
     fn default() -> Self {
-        Self { events_max: 100_000 }
+        Self {
+            events_max: 100_000,
+            age_max: AGE_MAX_DEFAULT,
+        }
     }
 }
 
@@ -85,7 +92,7 @@ pub fn open_trees(store: &Store) -> Result<(), StoreError> {
     store.tree::<AuditEvent>(AUDIT_TREE, AUDIT_SCHEMA).map(drop)
 }
 
-/// The handle, and how to start the actor.
+/// The handle, and how to start the actor. Changes reach the chain once the handle is the store's [hook](Store::set_hook).
 ///
 /// # Errors
 /// When the store cannot open or read the log.
@@ -93,13 +100,15 @@ pub fn actor(
     system: &System,
     path: ActorPath,
     store: &Store,
+    cluster: ClusterHandle,
     settings: AuditSettings,
 ) -> Result<(AuditHandle, ChildSpec), AuditError> {
     let tree = store.tree::<AuditEvent>(AUDIT_TREE, AUDIT_SCHEMA)?;
     let counters = Arc::new(Counters::default());
     counters.set_kept(AuditState::restore(settings.events_max, &tree)?.kept());
     let mailbox = Mailbox::new(system, path, MAILBOX_MESSAGES_MAX);
-    let handle = AuditHandle::new(mailbox.clone(), tree.clone(), Arc::clone(&counters));
+    let chain = Chain::new(store, cluster, settings.age_max);
+    let handle = AuditHandle::new(mailbox.clone(), tree.clone(), Arc::clone(&counters), chain);
     let log = handle.clone();
     let factory = move || Audit {
         log: log.clone(),
@@ -176,9 +185,8 @@ impl Audit {
     fn append(&mut self, event: AuditEvent, ctx: &Context<Self>) {
         if !self.state.gather(event) {
             self.counters.lose(1, "too many events at once");
-        } else if let Some(chain) = self.log.chain().cloned()
-            && let Some(event) = self.state.set_aside()
-        {
+        } else if let Some(event) = self.state.set_aside() {
+            let chain = self.log.chain().clone();
             ctx.spawn_to_self("append to the chain", async move {
                 let appended = chain.append(&event, None, Deadline::within(APPEND_WITHIN)).await;
                 AuditMessage::Appended(event.id, appended.is_ok())
@@ -192,13 +200,12 @@ impl Audit {
             let event = self.log.completed(event.refused("in 10 minutes at one node"));
             self.append(event, ctx);
         }
-        if let Some(chain) = self.log.chain().cloned() {
-            ctx.spawn("remove old entries", async move {
-                if let Err(error) = chain.remove_old().await {
-                    tracing::warn!(%error, "cannot remove old audit entries");
-                }
-            });
-        }
+        let chain = self.log.chain().clone();
+        ctx.spawn("remove old entries", async move {
+            if let Err(error) = chain.remove_old().await {
+                tracing::warn!(%error, "cannot remove old audit entries");
+            }
+        });
         let _timer = ctx.send_after(PERIOD, AuditMessage::EndPeriod);
     }
 

@@ -17,7 +17,7 @@ const TAKEN_IN_WITHIN_MS: i64 = 60_000;
 /// from the disk.
 pub(super) fn list(
     tree: &TypedTree<AuditEvent>,
-    chain: Option<&Chain>,
+    chain: &Chain,
     query: &AuditQuery,
     keys: &[String],
     person: Option<UserId>,
@@ -30,10 +30,7 @@ pub(super) fn list(
             limit_max: LIMIT_MAX,
         });
     }
-    let replicated = match chain {
-        Some(chain) => chain.head()?.entries,
-        None => 0,
-    };
+    let replicated = chain.head()?.entries;
     let mut page = AuditPage {
         items: Vec::new(),
         next_cursor: None,
@@ -70,7 +67,7 @@ pub(super) fn list(
 /// Merges the local log and the chain.
 fn newest_first(
     tree: &TypedTree<AuditEvent>,
-    chain: Option<&Chain>,
+    chain: &Chain,
     before: Option<AuditId>,
 ) -> impl Iterator<Item = Result<AuditEvent, StoreError>> {
     let local: Box<dyn Iterator<Item = Result<(String, AuditEvent), StoreError>>> = match before {
@@ -78,11 +75,7 @@ fn newest_first(
         None => Box::new(tree.scan_prefix("").rev()),
     };
     let mut local = local.map(|record| record.map(|(_, event)| event)).peekable();
-    let mut chained = chain
-        .map(|chain| chain.before(before))
-        .into_iter()
-        .flatten()
-        .peekable();
+    let mut chained = chain.before(before).peekable();
     std::iter::from_fn(move || {
         let is_local_next = match (local.peek(), chained.peek()) {
             (Some(Ok(local)), Some(Ok(chained))) => local.id > chained.id,

@@ -66,9 +66,7 @@ impl AuditHandle {
         replaced: &[Replacement],
         deadline: Deadline,
     ) -> Result<(), WriteError> {
-        let Some(chain) = self.chain() else {
-            return Ok(());
-        };
+        let chain = self.chain();
         let restore = NewAuditEvent::new(by, "cluster.restore", "");
         let mut event = self.completed(restore.detail(format!("by a restore of the backup of {made_at}")));
         chain.append(&event, joined, deadline).await?;

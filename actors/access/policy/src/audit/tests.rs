@@ -2,6 +2,7 @@
 
 use std::path::Path;
 
+use troupe_cluster::testkit::alone;
 use troupe_protocol::access::{AuditOutcome, AuditQuery, KeyId, Principal, Role};
 
 use super::*;
@@ -14,7 +15,11 @@ async fn started(folder: &Path, events_max: u64) -> (AuditHandle, Root) {
         &system,
         ActorPath::new("node/audit"),
         &store,
-        AuditSettings { events_max },
+        alone(),
+        AuditSettings {
+            events_max,
+            ..AuditSettings::default()
+        },
     )
     .unwrap();
     (handle, testkit::start(&system, vec![spec]).await.unwrap())

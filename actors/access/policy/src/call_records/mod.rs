@@ -208,7 +208,7 @@ impl CallRecordsHandle {
     /// # Errors
     /// When this node's files cannot be read.
     pub async fn find_one(&self, id: CallRecordId) -> Result<CallRecordPage, CallRecordError> {
-        // Nodes of 0.3 refuse unknown conditions, so this asks for the first record before the next ID.
+        // A query has no condition for an ID, so this asks for the first record before the next ID.
         let next = Ulid::from(u128::from(id.as_ulid()).saturating_add(1));
         let query = CallRecordQuery {
             cursor: Some(CallRecordId::from_ulid(next)),

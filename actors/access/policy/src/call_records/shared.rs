@@ -12,8 +12,8 @@ use parking_lot::Mutex;
 use tokio::sync::OwnedMutexGuard;
 use troupe_cluster::dispatcher::{decode, encode};
 use troupe_cluster::{ClusterError, ClusterHandle, EntityContext, ObserveTopic, ServiceError};
-use troupe_protocol::call_record::{CallRecordId, CallRecordPage, CallRecordQuery, plain_name};
-use troupe_protocol::cluster::{ClusterFormat, Generation, Member};
+use troupe_protocol::call_record::{CallRecordId, CallRecordPage, CallRecordQuery};
+use troupe_protocol::cluster::Generation;
 use troupe_protocol::error::Code;
 use troupe_protocol::id::NodeId;
 use troupe_runtime::Deadline;
@@ -360,22 +360,12 @@ impl RecordsContext {
 
     /// A page of the records on another node; `None` if the node does not respond.
     pub async fn page_of(&self, node: NodeId, query: &CallRecordQuery) -> Option<CallRecordPage> {
-        let mut asked = query.clone();
-        let format = self.cluster.membership().members.get(&node).map(Member::format);
-        // A node of 0.3 knows only plain names, so its page can have the records of a namesake.
-        if format < Some(ClusterFormat::V4) {
-            asked.caller = query.caller.as_deref().map(plain_name).map(str::to_owned);
-        }
         let question = Question::Find {
-            query: serde_json::to_string(&asked).ok()?,
+            query: serde_json::to_string(query).ok()?,
         };
         let deadline = Deadline::within(FOUND_WITHIN);
         match self.cluster.ask_node(node, TOPIC, &question, deadline).await {
-            Ok(Answer::Found { page }) => {
-                let mut page: CallRecordPage = serde_json::from_str(&page).ok()?;
-                page.items.retain(|record| query.matches(record));
-                Some(page)
-            }
+            Ok(Answer::Found { page }) => serde_json::from_str(&page).ok(),
             // The node records no calls, so it has none to hand over.
             Err(ClusterError::Refused(error)) if error.code == Code::NotFound => Some(unanswered(node)),
             _ => None,

@@ -7,7 +7,7 @@ use std::time::Duration;
 use futures::future::join_all;
 use troupe_cluster::ServiceError;
 use troupe_protocol::call_record::{CallRecord, CallRecordId};
-use troupe_protocol::cluster::{ClusterFormat, Generation, Member, MemberState};
+use troupe_protocol::cluster::{Generation, MemberState};
 use troupe_protocol::error::Code;
 use troupe_protocol::id::NodeId;
 use troupe_runtime::Deadline;
@@ -41,11 +41,6 @@ pub(super) struct Gathered {
     heads: Vec<Head>,
     /// The nodes that answered, with their present runs.
     answered: BTreeMap<NodeId, Generation>,
-}
-
-/// Whether the release of a member knows notes.
-fn keeps_notes(member: &Member) -> bool {
-    member.format() >= ClusterFormat::V4
 }
 
 impl RecordsContext {
@@ -85,9 +80,7 @@ impl RecordsContext {
 
     /// Copies the changed sheets to another node. Returns false if no node took them.
     pub async fn copy_notes(&self) -> bool {
-        let membership = self.cluster.membership();
-        let mut keepers = self.keepers();
-        keepers.retain(|node| membership.members.get(node).is_some_and(keeps_notes));
+        let keepers = self.keepers();
         if keepers.is_empty() {
             return true;
         }
@@ -169,7 +162,7 @@ impl RecordsContext {
         let membership = self.cluster.membership();
         let mut asked = Vec::new();
         for member in membership.members.values() {
-            if member.id != self.run.node && keeps_notes(member) && !silent.contains(&member.id) {
+            if member.id != self.run.node && !silent.contains(&member.id) {
                 asked.push(member.id);
             }
         }

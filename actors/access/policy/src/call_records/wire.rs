@@ -17,7 +17,7 @@ pub enum Question {
     Find {
         query: String,
     },
-    /// Keep a copy of this sheet of notes, in JSON. This and the following questions need format 4.
+    /// Keep a copy of this sheet of notes, in JSON.
     KeepSheet {
         sheet: String,
     },

@@ -6,7 +6,6 @@ use troupe_outbound::UpstreamError;
 use troupe_protocol::access::Role;
 use troupe_protocol::call_approval::{CallApproval, CallApprovalDecision};
 use troupe_protocol::call_record::{Decider, DeciderKind};
-use troupe_protocol::cluster::ClusterFormat;
 use troupe_protocol::error::Code;
 use troupe_protocol::guard::{Guard, GuardAction, GuardPlace, GuardWebhook};
 use troupe_protocol::jsonrpc::RawReply;
@@ -370,11 +369,8 @@ impl GuardsHandle {
         }
         let can_shorten = match edit::find(result, ["content", "structuredContent"]) {
             [content, None] => content.is_some(),
-            // The assistant computes with the results of built-in tools, and nodes of 0.3 still list output schemas.
-            [_, Some(_)] => {
-                !part.request.server.is_builtin()
-                    && self.context.cluster.membership().format() >= ClusterFormat::V4
-            }
+            // The assistant computes with the results of built-in tools.
+            [_, Some(_)] => !part.request.server.is_builtin(),
         };
         if !can_shorten {
             return None;

@@ -29,7 +29,6 @@ use std::sync::{Arc, OnceLock};
 
 use arc_swap::ArcSwap;
 use serde_json::json;
-use troupe_cluster::ClusterHandle;
 use troupe_protocol::server::ServerName;
 
 pub use change_notice::{CHANGED_KEY, with_notice};
@@ -68,7 +67,6 @@ pub(crate) struct GuardsContext {
     trees: GuardTrees,
     view: ArcSwap<View>,
     compared: ComparedLists,
-    cluster: ClusterHandle,
     vault: VaultHandle,
     kept: KeptHandle,
     /// Called for servers that may offer other tools than before.
@@ -85,7 +83,6 @@ pub fn actor(
     system: &System,
     path: ActorPath,
     store: &Store,
-    cluster: ClusterHandle,
     vault: VaultHandle,
     kept: KeptHandle,
 ) -> Result<(GuardsHandle, ChildSpec), StoreError> {
@@ -97,7 +94,6 @@ pub fn actor(
         trees,
         view: ArcSwap::from_pointee(view),
         compared: ComparedLists::default(),
-        cluster,
         vault,
         kept,
         on_offers: OnceLock::new(),

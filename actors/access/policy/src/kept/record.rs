@@ -12,7 +12,7 @@ use troupe_protocol::long_call::{LongCall, LongCallId, LongCallState};
 use troupe_protocol::server::ServerName;
 use troupe_protocol::time::Timestamp;
 
-/// How long a guard's result, or a delivered one, can be read. Nodes of 0.3 delete the file of a result after an hour.
+/// How long a guard's result, or a delivered one, can be read.
 pub(super) const READABLE_FOR: Duration = Duration::from_secs(50 * 60);
 
 /// The record of a kept result.

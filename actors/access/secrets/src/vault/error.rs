@@ -119,8 +119,8 @@ pub enum VaultError {
         "the file {} contains no keys of this vault; replace the file with that of another node", path.display()
     )]
     KeysUnreadable { path: PathBuf },
-    #[error("the key of the secrets cannot be rotated yet; first finish the upgrade of all nodes")]
-    EarlierRelease,
+    #[error("the key of the secrets can be rotated only by a running node")]
+    NoPeers,
     #[error(
         "the key of the secrets was not rotated, because these nodes did not store the new key: {nodes}. Check \
          them with `troupe status`, and retry"
@@ -149,7 +149,6 @@ impl Coded for VaultError {
             Self::Source(error) => error.code(),
             Self::Template(_) => Code::InvalidSecretTemplate,
             Self::TooLarge { .. } | Self::Full { .. } | Self::TooManyKeys => Code::RecordTooLarge,
-            Self::EarlierRelease => Code::WireVersionUnsupported,
             Self::KeyNotStored { .. } => Code::NoQuorum,
             Self::KeyMissing { .. }
             | Self::KeyWrong { .. }
@@ -162,7 +161,7 @@ impl Coded for VaultError {
             | Self::KeysUnreadable { .. }
             | Self::Tampered { .. } => Code::VaultSealed,
             Self::PassphraseShort => Code::InvalidSetting,
-            Self::Crypto { .. } => Code::Internal,
+            Self::Crypto { .. } | Self::NoPeers => Code::Internal,
             Self::KeyContended | Self::Changed { .. } => Code::WriteConflict,
             Self::Store(error) => error.code(),
             Self::Write(error) => error.code(),

@@ -6,7 +6,7 @@
 use futures::future::join_all;
 use secrecy::SecretString;
 use troupe_protocol::access::SecretsKeyRotation;
-use troupe_protocol::cluster::{ClusterFormat, MemberState, Membership, Role};
+use troupe_protocol::cluster::{MemberState, Membership, Role};
 use troupe_runtime::Deadline;
 use troupe_store::replicated::WRITE_WITHIN;
 
@@ -25,7 +25,7 @@ impl VaultHandle {
     /// Encrypts all secrets with a new key, which only the present members get. After a failure, call it again.
     ///
     /// # Errors
-    /// When a member runs an earlier release, or does not store the key; or the log does not take a write.
+    /// When a member does not store the key, or the log does not take a write.
     pub async fn rotate_key(&self) -> Result<SecretsKeyRotation, VaultError> {
         self.key().retrying(|| self.replace_key()).await?;
         let stored: Result<Vec<String>, _> = self.secrets.keys_with_prefix(SECRET_PREFIX).collect();
@@ -47,13 +47,10 @@ impl VaultHandle {
 
     async fn replace_key(&self) -> Result<(), VaultError> {
         let key = self.key();
-        let peers = key.peers.as_deref().ok_or(VaultError::EarlierRelease)?;
+        let peers = key.peers.as_deref().ok_or(VaultError::NoPeers)?;
         // This node must know every removal.
         key.store.linearize(Deadline::within(WRITE_WITHIN)).await?;
         let membership = peers.membership();
-        if membership.format() < ClusterFormat::V4 {
-            return Err(VaultError::EarlierRelease);
-        }
         let mut current = key.current()?;
         if current.keys.count() >= KEYS_MAX {
             return Err(VaultError::TooManyKeys);

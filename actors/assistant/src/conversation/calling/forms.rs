@@ -9,7 +9,6 @@ use tokio::sync::Mutex;
 use tokio::time::{Instant, timeout_at};
 use troupe_protocol::access::Principal;
 use troupe_protocol::api::FormReply;
-use troupe_protocol::cluster::ClusterFormat;
 use troupe_protocol::conversation::CallForm;
 use troupe_protocol::id::{ConversationId, TurnId};
 use troupe_protocol::wire::AsJson;
@@ -81,11 +80,10 @@ impl FormsOfCall {
 }
 
 impl ConversationActor {
-    /// Whether the running turn shows forms. A node of release 0.3 cannot forward a reply.
+    /// Whether the running turn shows forms.
     pub(in crate::conversation) fn shows_forms(&self) -> bool {
         let client = self.state.last_turn().and_then(|turn| turn.client.as_ref());
         client.is_some_and(|client| client.shows_forms)
-            && self.shared.services.cluster.membership().format() >= ClusterFormat::V4
     }
 
     /// What shows the forms of a call that begins now.
@@ -172,9 +170,6 @@ impl ConversationsHandle {
         principal: &Principal,
     ) -> Result<(), ConversationError> {
         self.check_owner(id, principal).await?;
-        if self.shared.services.cluster.membership().format() < ClusterFormat::V4 {
-            return Err(ConversationError::FormNotPending(id));
-        }
         if serde_json::to_vec(&reply).is_ok_and(|json| json.len() > FORM_BYTES_MAX) {
             let fault = format!("the reply may have at most {FORM_BYTES_MAX} bytes");
             return Err(ConversationError::InvalidFormContent(fault));

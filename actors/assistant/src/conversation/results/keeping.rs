@@ -26,7 +26,7 @@ const BEGINNING_BYTES: usize = 8 * 1024;
 /// A single row is better read as text.
 const TABLE_ROWS_MIN: usize = 2;
 
-/// Release 0.3 writes and reads only the reading. Beside a result, it has just the beginning of the text.
+/// Release 0.3 stored only the reading. Beside a result, the reading has just the beginning of the text.
 #[derive(Serialize, Deserialize)]
 struct StoredResult {
     #[serde(flatten)]

@@ -13,9 +13,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use parking_lot::Mutex;
-use troupe_cluster::ClusterHandle;
 use troupe_protocol::access::Principal;
-use troupe_protocol::cluster::ClusterFormat;
 use troupe_protocol::event::{FlowEvent, FlowStep, StepsRecord};
 use troupe_protocol::id::{ConversationId, TurnId};
 use troupe_runtime::Deadline;
@@ -53,8 +51,6 @@ pub(super) type ToSave = (ConversationRecord, Option<RecordVersion>);
 #[derive(Clone)]
 pub struct ConversationTrees {
     store: Store,
-    /// Without it, steps are written as every release reads them.
-    pub(super) cluster: Option<ClusterHandle>,
     /// New conversations of this node. Their first change stores them.
     unstored: Arc<Mutex<HashMap<ConversationId, ConversationRecord>>>,
     last_saved: ReplicatedTree<LastSaved>,
@@ -72,7 +68,6 @@ impl ConversationTrees {
         let conversations = store.replicated(CONVERSATIONS_TREE, SCHEMA_VERSION);
         Ok(Self {
             store: store.clone(),
-            cluster: None,
             unstored: Arc::default(),
             contents: Contents::open(store),
             index: ConversationIndex::open(&conversations)?,
@@ -310,10 +305,8 @@ impl ConversationTrees {
         content: Option<PreparedContent>,
         summarise: impl Fn(&mut ConversationRecord),
     ) -> Result<Option<ConversationRecord>, WriteError> {
-        let cluster = self.cluster.as_ref();
-        let format = cluster.map_or(ClusterFormat::V1, |cluster| cluster.membership().format());
         let mut batch = RecordBatch::default();
-        for (position, record) in StepsRecord::pack(steps, format) {
+        for (position, record) in StepsRecord::pack(steps) {
             let (first, number) = (&steps[position], number + position);
             let key = format!("{}/{}/{number:06}", first.conversation_id, first.turn_id);
             self.steps.guard_into(&mut batch, &key, None);

@@ -72,7 +72,7 @@ impl CollectionRecord {
         }
     }
 
-    /// Whether it has rights that release 0.3 does not know.
+    /// Whether it names readers or writers.
     pub fn has_named_rights(&self) -> bool {
         !self.readers.is_empty() || !self.writers.is_empty()
     }

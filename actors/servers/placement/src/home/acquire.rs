@@ -59,10 +59,11 @@ impl Shared {
         let (mut epochs, patience) = (self.cluster.epochs(), Deadline::within(PATIENCE));
         loop {
             let membership = self.cluster.membership();
-            let Some(needs) = self
-                .needs(name)
-                .filter(|_| membership.format() >= ClusterFormat::V4)
-            else {
+            // The planner places nothing yet, so there is nothing to wait for.
+            if membership.format() < ClusterFormat::V4 {
+                return Ok(());
+            }
+            let Some(needs) = self.needs(name) else {
                 return Ok(());
             };
             if self.runs_under_former_name(&needs) {

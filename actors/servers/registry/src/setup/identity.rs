@@ -99,10 +99,8 @@ impl RegistryDraft {
     }
 
     fn check_rename(&self, record: &ServerRecord) -> Result<(), RegistryError> {
-        if self.format < ClusterFormat::V4 {
-            let detail = "cannot be changed until all nodes run release 0.4; upgrade them first";
-            return Err(RegistryError::field("name", detail));
-        }
+        // Nothing is placed before format 4, so a new name would move a process away from its files.
+        self.format.require(ClusterFormat::V4, "renaming a server")?;
         let operation = &record.operation;
         let is_shared = operation.sharing.is_shared() && operation.accounts.are_shared();
         let follows_name = !operation.stays_with_files && !operation.stateless && operation.on.is_none();

@@ -251,27 +251,21 @@ fn a_server_takes_any_number_of_changes() {
 }
 
 #[test]
-fn the_default_sharing_of_a_new_server_waits_for_all_nodes() {
-    for (format, chosen) in [(ClusterFormat::V3, None), (ClusterFormat::V4, Some(false))] {
-        let mut state = RegistryState {
-            format: Some(format),
-            ..RegistryState::default()
+fn sharing_counts_as_chosen_once_a_change_names_it() {
+    let mut state = RegistryState::default();
+    let change = state.register(registration("x", "local/x", "1.0.0"), at(1));
+    apply(&mut state, change);
+    for (sharing, expected) in [
+        (None, Some(false)),
+        (Some(Sharing::Shared), Some(true)),
+        (None, Some(true)),
+    ] {
+        let patch = ServerPatch {
+            sharing,
+            ..ServerPatch::default()
         };
-        let change = state.register(registration("x", "local/x", "1.0.0"), at(1));
+        let change = state.update(&name("x"), &patch, None, at(2));
         apply(&mut state, change);
-        state.format = Some(ClusterFormat::V4);
-        for (sharing, expected) in [
-            (None, chosen),
-            (Some(Sharing::Shared), Some(true)),
-            (None, Some(true)),
-        ] {
-            let patch = ServerPatch {
-                sharing,
-                ..ServerPatch::default()
-            };
-            let change = state.update(&name("x"), &patch, None, at(2));
-            apply(&mut state, change);
-            assert_eq!(state.get(&name("x")).unwrap().operation.sharing_chosen, expected);
-        }
+        assert_eq!(state.get(&name("x")).unwrap().operation.sharing_chosen, expected);
     }
 }

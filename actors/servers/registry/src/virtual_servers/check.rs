@@ -5,7 +5,6 @@
 
 use std::collections::HashSet;
 
-use troupe_protocol::cluster::ClusterFormat;
 use troupe_protocol::server::ServerName;
 use troupe_protocol::virtual_server::{VirtualDefinition, VirtualItem, VirtualKind};
 use url::Url;
@@ -79,18 +78,6 @@ pub fn check(name: &ServerName, definition: &VirtualDefinition) -> Checked {
             "the definition",
             format!("has {bytes} bytes; the limit is {DEFINITION_BYTES_MAX}"),
         ));
-    }
-    Ok(())
-}
-
-/// Checks that all nodes can offer a definition.
-///
-/// # Errors
-/// If it has a `*`, for which nodes of release 0.3 would list nothing.
-pub fn check_format(definition: &VirtualDefinition, format: ClusterFormat) -> Checked {
-    if format < ClusterFormat::V4 && definition.items.iter().any(VirtualItem::is_whole) {
-        let reason = "has the name `*`, which some nodes cannot use; upgrade all nodes first";
-        return Err(VirtualServerError::invalid("`items`", reason));
     }
     Ok(())
 }

@@ -25,7 +25,7 @@ use std::sync::Arc;
 use serde_json::{Value, json};
 use troupe_protocol::server::ServerName;
 
-pub use check::{check, check_format};
+pub use check::check;
 pub use error::VirtualServerError;
 use messages::VirtualServersContext;
 pub use messages::{VirtualServer, VirtualServers, VirtualServersHandle, VirtualServersMessage};

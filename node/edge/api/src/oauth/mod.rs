@@ -60,10 +60,7 @@ fn check_on(state: &ApiState) -> ApiResult<()> {
     if state.issues_tokens() {
         return Ok(());
     }
-    let detail = match state.config.oauth.has_own_server() {
-        true => "some nodes run a release that issues no access tokens; upgrade all nodes first",
-        false => "Troupe issues no access tokens; an administrator can set oauth.own_server to \"on\"",
-    };
+    let detail = "Troupe issues no access tokens; an administrator can set oauth.own_server to \"on\"";
     Err(ApiError::new(Code::NotFound, detail))
 }
 

@@ -10,7 +10,6 @@ use troupe_edge::{ApiError, ApiJson, ApiPath, ApiQuery, ApiResult, Caller};
 use troupe_identity::access::{AccessError, Provision, Provisioned, ProvisionedKind};
 use troupe_protocol::{
     access::{AccountSubject, UserId},
-    cluster::ClusterFormat,
     error::Code,
 };
 use troupe_setup::references::Target;
@@ -219,11 +218,6 @@ impl Call {
     }
 
     async fn provision(&self, former: Option<&Provisioned>, mut attributes: Object) -> ApiResult<Provision> {
-        // Nodes of release 0.3 would remove and rename users and groups without their records.
-        if self.state.cluster.membership().format() < ClusterFormat::V4 {
-            let detail = "some nodes run a release without SCIM; upgrade all nodes first";
-            return Err(ApiError::new(Code::WireVersionUnsupported, detail));
-        }
         let listed = attributes.remove("members").unwrap_or_default();
         let mut members = Vec::new();
         for member in listed.as_array().into_iter().flatten() {

@@ -71,7 +71,7 @@ pub fn serve_closing(state: &EdgeState) {
 pub async fn close(state: &EdgeState, node: NodeId) {
     let deadline = Deadline::within(CLOSED_WITHIN);
     if let Err(error) = state.cluster.ask_node::<_, ()>(node, TOPIC, &(), deadline).await {
-        // The node is down, or has an earlier release.
+        // The node is down.
         tracing::debug!(%node, %error, "removing a node that may still take requests");
     }
 }

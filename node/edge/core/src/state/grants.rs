@@ -4,7 +4,6 @@ use std::sync::Arc;
 
 use troupe_protocol::{
     access::{Grant, Principal},
-    cluster::ClusterFormat,
     error::Code,
 };
 
@@ -12,9 +11,9 @@ use crate::address::resources::part_of;
 use crate::{ApiError, ApiResult, EdgeState};
 
 impl EdgeState {
-    /// Whether Troupe is an authorization server: the settings say so, and all nodes know grants.
+    /// Whether Troupe is an authorization server.
     pub fn issues_tokens(&self) -> bool {
-        self.config.oauth.has_own_server() && self.cluster.membership().format() >= ClusterFormat::V4
+        self.config.oauth.has_own_server()
     }
 
     /// The principal of an access token that works at this path.

@@ -1,6 +1,6 @@
 //! What authorization servers state about accounts, and what follows for the keys of their users.
 
-use troupe_identity::access::{Noted, ProofTerms, Statement};
+use troupe_identity::access::{ProofTerms, Statement};
 use troupe_identity::issuer::TokenError;
 use troupe_policy::audit::Act;
 use troupe_protocol::{
@@ -38,17 +38,11 @@ impl EdgeState {
             let meeting = self
                 .access
                 .meet(statement, terms, || self.issuers.is_of_first(account));
-            let noted = if is_sign_in {
+            if is_sign_in {
                 let by = Principal::of_account(name, role.unwrap_or(Role::User), account.clone());
-                Box::pin(Act::run(&by, "session.open", name, meeting)).await?
+                Box::pin(Act::run(&by, "session.open", name, meeting)).await?;
             } else {
-                meeting.await?
-            };
-            if let Noted::NewRole(user, role) = noted
-                && self.audit_log.chain().is_none()
-            {
-                let subject = format!("{user} (role {role}, from the authorization server)");
-                self.record(&Principal::node(), "user.change", &subject);
+                meeting.await?;
             }
         }
         let principal = checked?;

@@ -29,8 +29,6 @@ pub struct Report {
 pub enum Noted {
     Nothing,
     Stored,
-    /// The user with this name has another role now.
-    NewRole(String, Role),
 }
 
 /// The statements that were reported and are not stored: when, and with which role.
@@ -71,10 +69,7 @@ impl Access {
             }
             let before = directory.user(met.user.id);
             access.kept.directory.put_met(batch, &met, before)?;
-            Ok(match before.is_some_and(|before| before.role != met.user.role) {
-                true => Noted::NewRole(met.user.name, met.user.role),
-                false => Noted::Stored,
-            })
+            Ok(Noted::Stored)
         })
         .await
     }
@@ -90,16 +85,16 @@ impl AccessHandle {
         statement: Statement<'_>,
         terms: ProofTerms,
         is_of_scim_provider: impl FnOnce() -> bool,
-    ) -> Result<Noted, AccessError> {
+    ) -> Result<(), AccessError> {
         let is_news = |id: &UserId| {
             let (policy, view) = (self.policy().load(), self.view.load());
             statement.is_news(policy.user(*id), view.proofs.get(id), terms)
         };
         let Some(id) = statement.id().filter(is_news) else {
-            return Ok(Noted::Nothing);
+            return Ok(());
         };
         if !statement.is_sign_in && !self.reported.lock().is_due(id, statement.role, Instant::now()) {
-            return Ok(Noted::Nothing);
+            return Ok(());
         }
         let report = Box::new(Report {
             name: statement.name.to_owned(),
@@ -111,14 +106,13 @@ impl AccessHandle {
         });
         let storing = Box::pin(self.change_directory(|reply| DirectoryMessage::Meet { report, reply }));
         if statement.is_sign_in {
-            return storing.await;
+            return storing.await.map(drop);
         }
         let stored = tokio::time::timeout(STORED_WITHIN, storing).await;
-        let noted = stored.ok().and_then(Result::ok).unwrap_or(Noted::Nothing);
-        if noted != Noted::Nothing {
+        if matches!(stored, Ok(Ok(Noted::Stored))) {
             self.reported.lock().0.remove(&id);
         }
-        Ok(noted)
+        Ok(())
     }
 
     /// The principal of an account with its user; `None` if the user is deactivated. Reads local state.

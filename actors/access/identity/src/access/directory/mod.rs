@@ -28,7 +28,6 @@ use troupe_protocol::access::{
     User, UserId, UserPatch,
 };
 
-pub use accounts::Noted;
 pub(super) use accounts::Reported;
 pub use messages::DirectoryMessage;
 pub(super) use proofs::{ProofRecord, Standing};

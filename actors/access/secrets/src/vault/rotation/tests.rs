@@ -153,16 +153,13 @@ async fn only_the_file_of_a_member_has_the_new_key() {
 }
 
 #[tokio::test]
-async fn a_rotation_needs_format_4_a_majority_and_every_member_that_is_up() {
+async fn a_rotation_needs_a_majority_and_every_member_that_is_up() {
     let bed = Bed::start(3, cluster_key()).await;
     let refused = |nodes: &str| {
         Err(VaultError::KeyNotStored {
             nodes: nodes.to_owned(),
         })
     };
-    bed.peers.0.lock()[2].0.version = "0.3.0".to_owned();
-    assert_eq!(bed.vaults[0].rotate_key().await, Err(VaultError::EarlierRelease));
-    bed.peers.0.lock()[2].0.version = "0.4.0".to_owned();
     bed.peers.0.lock()[2].2 = false;
     assert_eq!(bed.vaults[0].rotate_key().await, refused("node-2"));
     bed.peers.0.lock()[2].0.state = MemberState::Down;

@@ -13,7 +13,7 @@ use arc_swap::ArcSwapOption;
 use parking_lot::Mutex;
 use tokio::sync::watch;
 use tokio::time::Instant;
-use troupe_protocol::cluster::{Address, ClusterFormat};
+use troupe_protocol::cluster::Address;
 use troupe_protocol::mcp::{Era, LogLevel};
 use troupe_protocol::server::{Audience, ServerName, Transport};
 use troupe_protocol::time::Timestamp;
@@ -297,7 +297,7 @@ impl PooledServer {
     /// Names this node in the error of a process that did not start, if the cluster has others.
     pub fn on_this_node(&self, error: UpstreamError) -> UpstreamError {
         let membership = self.cluster.membership();
-        if !self.is_process() || membership.members.len() < 2 || membership.format() < ClusterFormat::V4 {
+        if !self.is_process() || membership.members.len() < 2 {
             return error;
         }
         let node = self.cluster.name_of(self.cluster.node_id());

@@ -75,7 +75,7 @@ pub(super) enum Question {
         /// The capabilities of the clients, an object.
         client: String,
     },
-    /// Runs a long call, whose outcome goes to its record: [`Answer::Done`]. From cluster format 4 on.
+    /// Runs a long call, whose outcome goes to its record: [`Answer::Done`].
     LongCall {
         /// An `Order`, as JSON.
         order: String,

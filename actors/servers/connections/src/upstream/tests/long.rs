@@ -57,8 +57,9 @@ impl LongBed {
         let store = Store::open(folder.path()).unwrap();
         join(std::slice::from_ref(&store));
         let (system, policy) = (&bed.system, PolicyHandle::default());
-        let settings = AuditSettings { events_max: 1_000 };
-        let (audit, _) = audit::actor(system, ActorPath::new("node/audit"), &store, settings).unwrap();
+        let settings = AuditSettings::default();
+        let (audit, _) =
+            audit::actor(system, ActorPath::new("node/audit"), &store, alone(), settings).unwrap();
         let key = VaultKey::open(&store, KeySource::File).await.unwrap();
         let (vault, _) = vault::actor(system, ActorPath::new("node/vault"), &store, key, usize::MAX).unwrap();
         let settings = KeptSettings {
@@ -76,15 +77,7 @@ impl LongBed {
             settings,
         )
         .unwrap();
-        let (guards, _) = guards::actor(
-            system,
-            ActorPath::new("node/guards"),
-            &store,
-            alone(),
-            vault,
-            kept,
-        )
-        .unwrap();
+        let (guards, _) = guards::actor(system, ActorPath::new("node/guards"), &store, vault, kept).unwrap();
         let approvals = ApprovalsHandle::new(&store, policy.clone(), audit, guards.clone(), |_| false);
         let gate = bed.upstreams.gate();
         gate.follow(policy.clone());

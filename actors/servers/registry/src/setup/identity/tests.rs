@@ -109,19 +109,6 @@ async fn a_rename_takes_no_account_to_another_origin() {
 }
 
 #[tokio::test]
-async fn accounts_prevent_another_origin_during_an_upgrade() {
-    let folder = tempfile::tempdir().unwrap();
-    let store = with_account(&folder).await;
-    let sealer = Arc::new(OpenVault(store.replicated(VAULT, 1)));
-    let mut draft = RegistryDraft::read(&store, sealer, Capacity::DEFAULT, ClusterFormat::V3)
-        .await
-        .unwrap();
-    let wanted = serde_json::from_value(json!({ "url": "https://b.example/mcp" })).unwrap();
-    let error = draft.put("old", &wanted, "admin").unwrap_err().to_string();
-    assert!(error.contains("finish the upgrade"), "{error}");
-}
-
-#[tokio::test]
 async fn a_restored_account_waits_for_its_origin() {
     let folder = tempfile::tempdir().unwrap();
     let store = with_account(&folder).await;

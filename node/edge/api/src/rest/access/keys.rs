@@ -9,7 +9,6 @@ use troupe_identity::access::AccessError;
 use troupe_protocol::{
     access::{KeyId, KeyInfo, NewKey, Role},
     api::{CreatedKey, Page, PageQuery},
-    cluster::ClusterFormat,
     error::Code,
 };
 use utoipa_axum::{router::OpenApiRouter, routes};
@@ -57,18 +56,6 @@ async fn create_key(
     headers: HeaderMap,
     ApiJson(new): ApiJson<NewKey>,
 ) -> ApiResult<impl IntoResponse> {
-    // Nodes of release 0.3 would ignore these settings, and drop them when they rotate the key.
-    if (new.for_caller || !new.client.is_default()) && state.cluster.membership().format() < ClusterFormat::V4
-    {
-        let detail =
-            "some nodes run a release that cannot use `client` and `for_caller`; upgrade all nodes first";
-        return Err(ApiError::new(Code::WireVersionUnsupported, detail));
-    }
-    // Nodes of release 0.3 cannot read such a key.
-    if new.scope.scim && state.cluster.membership().format() < ClusterFormat::V4 {
-        let detail = "some nodes run a release without SCIM; upgrade all nodes first";
-        return Err(ApiError::new(Code::WireVersionUnsupported, detail));
-    }
     let is_own = !caller.principal.may(Role::Admin);
     let subject = state.naming_user(
         &caller,

@@ -257,9 +257,6 @@ async fn put_group(
         subject = format!("{subject}, audits: {audits}");
     }
     if let Some(plans) = new.plans {
-        if plans && state.registry.cluster_format() < troupe_protocol::cluster::ClusterFormat::V4 {
-            return Err(RegistryError::EarlierRelease { field: "plans" }.into());
-        }
         subject = format!("{subject}, plans: {plans}");
     }
     let audited = state.auditing(&caller, "group.put", &subject);

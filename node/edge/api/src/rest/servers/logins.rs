@@ -14,13 +14,11 @@ use troupe_edge::peer::{self, FromNode};
 use troupe_edge::{ApiError, ApiJson, ApiPath, ApiQuery, ApiResult, Caller};
 use troupe_protocol::{
     access::Principal,
-    cluster::ClusterFormat,
     error::Code,
     id::NodeId,
     server::ServerName,
     upstream::{ServerLogin, ServerLoginStarted, ServerLoginState},
 };
-use troupe_registry::RegistryError;
 use url::{Url, form_urlencoded};
 use utoipa::IntoParams;
 use utoipa_axum::{router::OpenApiRouter, routes};
@@ -69,7 +67,6 @@ async fn start_login(
     ApiJson(request): ApiJson<ServerLogin>,
 ) -> ApiResult<Json<ServerLoginStarted>> {
     let name = reachable(&state, &name).await?;
-    check_format(&state, &request)?;
     let redirect_uri = redirect_uri(&state, &request.origin)?;
     let audited = state.auditing(&caller, "server.login", name.as_str());
     let started = state
@@ -79,14 +76,6 @@ async fn start_login(
     audited.ended(&started);
     let url = started?.url.map(|url| with_node(&url, state.node_id));
     Ok(Json(ServerLoginStarted { url }))
-}
-
-/// Nodes of release 0.3 would drop the parameters when they renew the login.
-pub(super) fn check_format(state: &ApiState, request: &ServerLogin) -> ApiResult<()> {
-    if !request.parameters.is_empty() && state.registry.cluster_format() < ClusterFormat::V4 {
-        return Err(RegistryError::EarlierRelease { field: "parameters" }.into());
-    }
-    Ok(())
 }
 
 /// The login URL with the ID of this node in `state`: behind a load balancer, the browser may return to another node. The browser in

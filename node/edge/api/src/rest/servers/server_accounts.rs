@@ -31,7 +31,7 @@ use ulid::Ulid;
 use utoipa::IntoParams;
 use utoipa_axum::{router::OpenApiRouter, routes};
 
-use super::logins::{check_format, redirect_uri};
+use super::logins::redirect_uri;
 use super::shown;
 use crate::state::ApiState;
 
@@ -228,14 +228,8 @@ async fn put_server_account(
     let named = state.naming_user(&caller, entry.name.as_str(), query.user.as_deref());
     let audited = state.auditing(&caller, "account.connect", &named);
     let kept = async {
-        let (transport, format) = (
-            entry.operation.transport.as_ref(),
-            state.registry.cluster_format(),
-        );
-        let mut batch = state
-            .registry
-            .set_aside()
-            .connecting(&entry.name, transport, format)?;
+        let transport = entry.operation.transport.as_ref();
+        let mut batch = state.registry.set_aside().connecting(&entry.name, transport)?;
         for (secret, value) in secrets {
             batch.append(state.vault.seal(secret, value).await?);
         }
@@ -376,7 +370,6 @@ async fn start_account_login(
         parameters: request.parameters,
         ..ServerLogin::default()
     };
-    check_format(&state, &request)?;
     let browser = format!("{}{}", Ulid::generate(), Ulid::generate());
     let named = state.naming_user(&caller, subject.entry.name.as_str(), query.user.as_deref());
     let audited = state.auditing(&caller, "account.connect", &named);

@@ -146,7 +146,7 @@ impl PackageLocks {
         }
     }
 
-    /// Does nothing while a member does not know the tree.
+    /// Does nothing while a member has not started since release 0.3: it may have the installation whose versions must win.
     async fn replace(
         &self,
         key: &str,
