@@ -1,11 +1,11 @@
 //! The ractor shell that runs an actor: takes messages from the mailbox, times and traces their handling, catches
 //! what goes wrong, and leaves the reason of the end where the supervisor finds it.
 
-use std::future::Future;
 use std::panic::AssertUnwindSafe;
 use std::sync::Arc;
 
 use futures::FutureExt;
+use futures::future::BoxFuture;
 use ractor::{ActorProcessingErr, ActorRef, SupervisionEvent};
 use tokio::time::Instant;
 use troupe_protocol::observe::{DeadLetterReason, ExitReason};
@@ -21,122 +21,159 @@ use crate::trace::Step;
 /// Messages handled before ractor gets its turn again, so that a kill or a child's end is not kept waiting.
 const MESSAGES_PER_WAKE_MAX: usize = 32;
 
-/// Creates the actor at each start.
-pub(super) type Factory<A> = Arc<dyn Fn() -> A + Send + Sync>;
-
-pub(super) struct Cell<A: Actor> {
-    pub mailbox: Mailbox<A::Message>,
-    pub factory: Factory<A>,
+/// What ractor runs. It is not generic, because ractor's loop is large and would be compiled again for each kind of actor.
+#[derive(Clone)]
+pub(super) struct Cell {
+    begin_life: Arc<dyn Fn(ActorRef<Wake>) -> Box<dyn AnyLife> + Send + Sync>,
 }
 
-/// One life of the actor.
-pub(super) struct Life<A: Actor> {
-    actor: A,
-    ctx: Context<A>,
+impl Cell {
+    /// The factory creates the actor at each start.
+    pub(super) fn new<A: Actor>(
+        mailbox: Mailbox<A::Message>,
+        factory: impl Fn() -> A + Send + Sync + 'static,
+    ) -> Self {
+        let begin_life = move |myself: ActorRef<Wake>| -> Box<dyn AnyLife> {
+            let channel = mailbox.channel();
+            channel.record.set_phase(Phase::Starting);
+            channel.attach(myself.clone());
+            Box::new(Life {
+                actor: factory(),
+                ctx: Context::new(mailbox.clone(), myself.get_cell()),
+            })
+        };
+        Self {
+            begin_life: Arc::new(begin_life),
+        }
+    }
 }
 
-// ractor wants the state of an actor to be `Sync` nowhere, but its shell to be; the factory and mailbox are.
-impl<A: Actor> ractor::Actor for Cell<A> {
+impl ractor::Actor for Cell {
     type Msg = Wake;
-    type State = Life<A>;
+    type State = Box<dyn AnyLife>;
     type Arguments = ();
 
-    async fn pre_start(&self, myself: ActorRef<Wake>, (): ()) -> Result<Life<A>, ActorProcessingErr> {
-        let channel = self.mailbox.channel();
-        channel.record.set_phase(Phase::Starting);
-        channel.attach(myself.clone());
-        Ok(Life {
-            actor: (self.factory)(),
-            ctx: Context::new(self.mailbox.clone(), myself.get_cell()),
-        })
+    async fn pre_start(&self, myself: ActorRef<Wake>, (): ()) -> Result<Self::State, ActorProcessingErr> {
+        Ok((self.begin_life)(myself))
     }
 
-    async fn post_start(&self, _: ActorRef<Wake>, life: &mut Life<A>) -> Result<(), ActorProcessingErr> {
-        let channel = self.mailbox.channel();
-        let started = caught(life.actor.started(&life.ctx)).await;
-        if let Err(error) = started {
-            let error = error.into_text();
-            channel.record.failed("started", error.clone());
-            return Err(self.fail(life, ExitReason::StartFailed { error }));
-        }
-        channel.record.set_phase(Phase::Running);
-        channel.begin();
-        Ok(())
+    async fn post_start(&self, _: ActorRef<Wake>, life: &mut Self::State) -> Processed {
+        life.start().await
     }
 
-    async fn handle(
-        &self,
-        myself: ActorRef<Wake>,
-        _: Wake,
-        life: &mut Life<A>,
-    ) -> Result<(), ActorProcessingErr> {
-        let channel = self.mailbox.channel();
-        for _ in 0..MESSAGES_PER_WAKE_MAX {
-            match channel.next() {
-                Next::Nothing => return Ok(()),
-                Next::Drained => channel.record.will_exit(ExitReason::Drained),
-                Next::Control(Control::Stop(reason)) => channel.record.will_exit(reason),
-                Next::Control(Control::Step) => {} // the mailbox is empty
-                Next::Control(Control::Snapshot(reply)) => {
-                    let snapshot = life.actor.snapshot();
-                    channel.record.keep_snapshot(snapshot.clone());
-                    let _ = reply.send(snapshot);
-                }
-                #[cfg(any(test, feature = "testkit"))]
-                Next::Control(Control::Crash(crash)) => {
-                    let crashed = caught(async { crash.happen() }).await;
-                    self.account_for(life, crate::testkit::Crash::NAME, crashed)?;
-                }
-                Next::Message(envelope) => self.handle_message(life, envelope).await?,
-            }
-            if channel.record.pending_exit().is_some() {
-                myself.stop(None);
-                return Ok(());
-            }
-        }
-        let _ = myself.send_message(Wake);
-        Ok(())
+    async fn handle(&self, myself: ActorRef<Wake>, _: Wake, life: &mut Self::State) -> Processed {
+        life.wake(myself).await
     }
 
     async fn handle_supervisor_evt(
         &self,
         myself: ActorRef<Wake>,
         event: SupervisionEvent,
-        life: &mut Life<A>,
-    ) -> Result<(), ActorProcessingErr> {
+        life: &mut Self::State,
+    ) -> Processed {
         let (SupervisionEvent::ActorTerminated(child, ..) | SupervisionEvent::ActorFailed(child, _)) = event
         else {
             return Ok(());
         };
-        let heard = caught(
-            life.actor
-                .child_ended(ChildEnded { life: child.get_id() }, &life.ctx),
-        )
-        .await;
-        self.account_for(life, "child_ended", heard)?;
-        if self.mailbox.channel().record.pending_exit().is_some() {
-            myself.stop(None);
-        }
-        Ok(())
+        life.child_ended(myself, ChildEnded { life: child.get_id() })
+            .await
     }
 
-    async fn post_stop(&self, _: ActorRef<Wake>, life: &mut Life<A>) -> Result<(), ActorProcessingErr> {
-        let record = &self.mailbox.channel().record;
-        let reason = record.pending_exit().unwrap_or(ExitReason::Shutdown);
-        record.keep_snapshot(life.actor.snapshot());
-        life.actor.stopped(&reason).await;
-        record.will_exit(reason);
+    async fn post_stop(&self, _: ActorRef<Wake>, life: &mut Self::State) -> Processed {
+        life.stop().await;
         Ok(())
     }
 }
 
-impl<A: Actor> Cell<A> {
-    async fn handle_message(
-        &self,
-        life: &mut Life<A>,
-        envelope: Envelope<A::Message>,
-    ) -> Result<(), ActorProcessingErr> {
-        let channel = self.mailbox.channel();
+/// An error ends the actor's life.
+type Processed = Result<(), ActorProcessingErr>;
+
+/// A [`Life`] of any kind of actor.
+pub(super) trait AnyLife: Send {
+    fn start(&mut self) -> BoxFuture<'_, Processed>;
+    fn wake(&mut self, myself: ActorRef<Wake>) -> BoxFuture<'_, Processed>;
+    fn child_ended(&mut self, myself: ActorRef<Wake>, child: ChildEnded) -> BoxFuture<'_, Processed>;
+    fn stop(&mut self) -> BoxFuture<'_, ()>;
+}
+
+/// One life of the actor.
+struct Life<A: Actor> {
+    actor: A,
+    ctx: Context<A>,
+}
+
+impl<A: Actor> AnyLife for Life<A> {
+    fn start(&mut self) -> BoxFuture<'_, Processed> {
+        Box::pin(async move {
+            let channel = self.ctx.mailbox().channel();
+            let started = caught(Box::pin(self.actor.started(&self.ctx))).await;
+            if let Err(error) = started {
+                let error = error.into_text();
+                channel.record.failed("started", error.clone());
+                return Err(self.fail(ExitReason::StartFailed { error }));
+            }
+            channel.record.set_phase(Phase::Running);
+            channel.begin();
+            Ok(())
+        })
+    }
+
+    fn wake(&mut self, myself: ActorRef<Wake>) -> BoxFuture<'_, Processed> {
+        Box::pin(async move {
+            let channel = self.ctx.mailbox().channel().clone();
+            for _ in 0..MESSAGES_PER_WAKE_MAX {
+                match channel.next() {
+                    Next::Nothing => return Ok(()),
+                    Next::Drained => channel.record.will_exit(ExitReason::Drained),
+                    Next::Control(Control::Stop(reason)) => channel.record.will_exit(reason),
+                    Next::Control(Control::Step) => {} // the mailbox is empty
+                    Next::Control(Control::Snapshot(reply)) => {
+                        let snapshot = self.actor.snapshot();
+                        channel.record.keep_snapshot(snapshot.clone());
+                        let _ = reply.send(snapshot);
+                    }
+                    #[cfg(any(test, feature = "testkit"))]
+                    Next::Control(Control::Crash(crash)) => {
+                        let crashed = caught(Box::pin(async { crash.happen() })).await;
+                        self.account_for(crate::testkit::Crash::NAME, crashed)?;
+                    }
+                    Next::Message(envelope) => self.handle_message(envelope).await?,
+                }
+                if channel.record.pending_exit().is_some() {
+                    myself.stop(None);
+                    return Ok(());
+                }
+            }
+            let _ = myself.send_message(Wake);
+            Ok(())
+        })
+    }
+
+    fn child_ended(&mut self, myself: ActorRef<Wake>, child: ChildEnded) -> BoxFuture<'_, Processed> {
+        Box::pin(async move {
+            let heard = caught(Box::pin(self.actor.child_ended(child, &self.ctx))).await;
+            self.account_for("child_ended", heard)?;
+            if self.ctx.mailbox().channel().record.pending_exit().is_some() {
+                myself.stop(None);
+            }
+            Ok(())
+        })
+    }
+
+    fn stop(&mut self) -> BoxFuture<'_, ()> {
+        Box::pin(async move {
+            let record = &self.ctx.mailbox().channel().record;
+            let reason = record.pending_exit().unwrap_or(ExitReason::Shutdown);
+            record.keep_snapshot(self.actor.snapshot());
+            self.actor.stopped(&reason).await;
+            record.will_exit(reason);
+        })
+    }
+}
+
+impl<A: Actor> Life<A> {
+    async fn handle_message(&mut self, envelope: Envelope<A::Message>) -> Processed {
+        let channel = self.ctx.mailbox().channel();
         let Envelope {
             message,
             trace,
@@ -155,11 +192,8 @@ impl<A: Actor> Cell<A> {
         let began = Instant::now();
         let waited = began - queued_at;
         channel.record.begin_message(name, began);
-        // Boxed, because every idle actor would otherwise keep room for several copies of this future.
-        let handling = caught(acting::within(
-            acting,
-            Box::pin(life.actor.handle(message, &life.ctx)),
-        ));
+        let handler: Handler<'_> = Box::pin(self.actor.handle(message, &self.ctx));
+        let handling = acting::within(acting, caught(handler));
         let handled = match trace {
             None => handling.await,
             Some(cause) => {
@@ -179,26 +213,22 @@ impl<A: Actor> Cell<A> {
         channel
             .record
             .end_message(name, began, waited, trace.map(|trace| trace.correlation_id));
-        self.account_for(life, name, handled)
+        self.account_for(name, handled)
     }
 
     /// Turns what went wrong in a handler into the end of this life.
-    fn account_for(
-        &self,
-        life: &Life<A>,
-        message: &'static str,
-        handled: Result<(), Mishap>,
-    ) -> Result<(), ActorProcessingErr> {
+    fn account_for(&self, message: &'static str, handled: Result<(), Mishap>) -> Processed {
         let Err(mishap) = handled else { return Ok(()) };
         let reason = mishap.into_exit();
-        self.mailbox.channel().record.failed(message, reason.to_string());
-        Err(self.fail(life, reason))
+        let record = &self.ctx.mailbox().channel().record;
+        record.failed(message, reason.to_string());
+        Err(self.fail(reason))
     }
 
-    fn fail(&self, life: &Life<A>, reason: ExitReason) -> ActorProcessingErr {
-        let record = &self.mailbox.channel().record;
+    fn fail(&self, reason: ExitReason) -> ActorProcessingErr {
+        let record = &self.ctx.mailbox().channel().record;
         // The state may be broken after a panic; what it still says of itself helps to find out why.
-        if let Ok(snapshot) = std::panic::catch_unwind(AssertUnwindSafe(|| life.actor.snapshot())) {
+        if let Ok(snapshot) = std::panic::catch_unwind(AssertUnwindSafe(|| self.actor.snapshot())) {
             record.keep_snapshot(snapshot);
         }
         let text = reason.to_string();
@@ -241,7 +271,10 @@ fn outcome_of(handled: &Result<(), Mishap>) -> Outcome {
     }
 }
 
-async fn caught(handler: impl Future<Output = Result<(), ActorError>> + Send) -> Result<(), Mishap> {
+/// A running method of an actor.
+type Handler<'a> = BoxFuture<'a, Result<(), ActorError>>;
+
+async fn caught(handler: Handler<'_>) -> Result<(), Mishap> {
     match AssertUnwindSafe(handler).catch_unwind().await {
         Ok(result) => result.map_err(Mishap::Error),
         Err(panic) => Err(Mishap::Panic(panic_text(panic.as_ref()))),

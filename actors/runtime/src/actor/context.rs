@@ -7,14 +7,17 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use futures::FutureExt;
+use futures::future::BoxFuture;
 use parking_lot::Mutex;
 use tokio::task::{AbortHandle, JoinSet};
 use troupe_protocol::observe::ExitReason;
 use troupe_protocol::trace::{Outcome, TraceContext};
 
-use super::mailbox::{Channel, Mailbox};
+use super::Actor;
+use super::directory::Port;
+use super::mailbox::Mailbox;
+use super::record::Record;
 use super::system::System;
-use super::{Actor, Message};
 use crate::acting::{self, Acting};
 use crate::trace::{self, Step};
 
@@ -22,8 +25,7 @@ use crate::trace::{self, Step};
 pub struct Context<A: Actor> {
     mailbox: Mailbox<A::Message>,
     pub(super) life: ractor::ActorCell,
-    /// Aborted when this life ends, so that no task outlives its owner.
-    tasks: Mutex<JoinSet<()>>,
+    tasks: Tasks,
 }
 
 /// A message that will be sent later.
@@ -39,11 +41,12 @@ impl TimerHandle {
 
 impl<A: Actor> Context<A> {
     pub(super) fn new(mailbox: Mailbox<A::Message>, life: ractor::ActorCell) -> Self {
-        Self {
-            mailbox,
-            life,
-            tasks: Mutex::new(JoinSet::new()),
-        }
+        let tasks = Tasks {
+            owner: mailbox.channel().to_arc(),
+            system: mailbox.channel().system.clone(),
+            running: Mutex::new(JoinSet::new()),
+        };
+        Self { mailbox, life, tasks }
     }
 
     /// The actor's own mailbox.
@@ -63,7 +66,8 @@ impl<A: Actor> Context<A> {
         name: &'static str,
         future: impl Future<Output = ()> + Send + 'static,
     ) -> AbortHandle {
-        self.spawn_below(trace::current(), acting::current(), name, future)
+        self.tasks
+            .spawn(trace::current(), acting::current(), name, Box::pin(future))
     }
 
     /// As [`spawn`](Self::spawn), for work that outlasts the request that started it. The work belongs to no trace, and is the node's own.
@@ -72,52 +76,7 @@ impl<A: Actor> Context<A> {
         name: &'static str,
         future: impl Future<Output = ()> + Send + 'static,
     ) -> AbortHandle {
-        self.spawn_below(None, None, name, future)
-    }
-
-    fn spawn_below(
-        &self,
-        cause: Option<TraceContext>,
-        acting: Option<Acting>,
-        name: &'static str,
-        future: impl Future<Output = ()> + Send + 'static,
-    ) -> AbortHandle {
-        let channel = self.mailbox.channel().to_arc();
-        let counted = CountedTask::new(&channel);
-        let owned = async move {
-            let _counted = counted;
-            let guarded = AssertUnwindSafe(future).catch_unwind();
-            let result = match cause {
-                None => guarded.await,
-                Some(cause) => {
-                    let step = Step {
-                        actor: &channel.record.path,
-                        kind: "task",
-                        message: &name,
-                        waited: Duration::ZERO,
-                    };
-                    let span = channel
-                        .system
-                        .traces()
-                        .begin(cause.correlation_id, Some(cause.span), step);
-                    span.run(guarded, |result| match result {
-                        Ok(()) => Outcome::Done,
-                        Err(panic) => Outcome::Panicked {
-                            error: panic_text(panic.as_ref()),
-                        },
-                    })
-                    .await
-                }
-            };
-            if let Err(panic) = result {
-                channel
-                    .record
-                    .failed(name, format!("internal error: {}", panic_text(panic.as_ref())));
-            }
-        };
-        let mut tasks = self.tasks.lock();
-        while tasks.try_join_next().is_some() {}
-        tasks.spawn(acting::within(acting, owned))
+        self.tasks.spawn(None, None, name, Box::pin(future))
     }
 
     /// Runs a future beside the actor and sends its output to the actor, whose mailbox takes it also when it is full.
@@ -136,12 +95,8 @@ impl<A: Actor> Context<A> {
     /// they carry no trace.
     pub fn send_after(&self, delay: Duration, message: A::Message) -> TimerHandle {
         let mailbox = self.mailbox.clone();
-        let mut tasks = self.tasks.lock();
-        while tasks.try_join_next().is_some() {}
-        TimerHandle(tasks.spawn(async move {
-            tokio::time::sleep(delay).await;
-            mailbox.tell_own(message);
-        }))
+        let send = Box::new(move || mailbox.tell_own(message));
+        TimerHandle(self.tasks.run_after(delay, send))
     }
 
     /// Ends the actor after the message in hand: its work is done.
@@ -154,19 +109,87 @@ impl<A: Actor> Context<A> {
     }
 }
 
-/// Counts a task for as long as it exists, however it ends.
-struct CountedTask<M: Message>(Arc<Channel<M>>);
+/// The tasks of one life. They are aborted when it ends, so that no task outlives its owner.
+///
+/// Their futures are boxed, because tokio's code for a task would otherwise be compiled again for each of them.
+struct Tasks {
+    owner: Arc<dyn Port>,
+    system: System,
+    running: Mutex<JoinSet<()>>,
+}
 
-impl<M: Message> CountedTask<M> {
-    fn new(owner: &Arc<Channel<M>>) -> Self {
-        owner.record.tasks.fetch_add(1, Ordering::Relaxed);
-        Self(Arc::clone(owner))
+impl Tasks {
+    fn spawn(
+        &self,
+        cause: Option<TraceContext>,
+        acting: Option<Acting>,
+        name: &'static str,
+        future: BoxFuture<'static, ()>,
+    ) -> AbortHandle {
+        let counted = CountedTask::new(&self.owner);
+        let system = self.system.clone();
+        let owned = async move {
+            let record = counted.owner_record();
+            let guarded = AssertUnwindSafe(future).catch_unwind();
+            let result = match cause {
+                None => guarded.await,
+                Some(cause) => {
+                    let step = Step {
+                        actor: &record.path,
+                        kind: "task",
+                        message: &name,
+                        waited: Duration::ZERO,
+                    };
+                    let span = system
+                        .traces()
+                        .begin(cause.correlation_id, Some(cause.span), step);
+                    span.run(guarded, |result| match result {
+                        Ok(()) => Outcome::Done,
+                        Err(panic) => Outcome::Panicked {
+                            error: panic_text(panic.as_ref()),
+                        },
+                    })
+                    .await
+                }
+            };
+            if let Err(panic) = result {
+                record.failed(name, format!("internal error: {}", panic_text(panic.as_ref())));
+            }
+        };
+        self.add(acting::within(acting, owned))
+    }
+
+    fn run_after(&self, delay: Duration, action: Box<dyn FnOnce() + Send>) -> AbortHandle {
+        self.add(async move {
+            tokio::time::sleep(delay).await;
+            action();
+        })
+    }
+
+    fn add(&self, task: impl Future<Output = ()> + Send + 'static) -> AbortHandle {
+        let mut running = self.running.lock();
+        while running.try_join_next().is_some() {}
+        running.spawn(task)
     }
 }
 
-impl<M: Message> Drop for CountedTask<M> {
+/// Counts a task for as long as it exists, however it ends.
+struct CountedTask(Arc<dyn Port>);
+
+impl CountedTask {
+    fn new(owner: &Arc<dyn Port>) -> Self {
+        owner.record().tasks.fetch_add(1, Ordering::Relaxed);
+        Self(Arc::clone(owner))
+    }
+
+    fn owner_record(&self) -> &Record {
+        self.0.record()
+    }
+}
+
+impl Drop for CountedTask {
     fn drop(&mut self) {
-        self.0.record.tasks.fetch_sub(1, Ordering::Relaxed);
+        self.owner_record().tasks.fetch_sub(1, Ordering::Relaxed);
     }
 }
 

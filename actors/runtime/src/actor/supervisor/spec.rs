@@ -28,9 +28,6 @@ pub(crate) struct Spawned {
     pub ended: JoinHandle<()>,
 }
 
-type Spawn =
-    dyn Fn(Option<ractor::ActorCell>) -> BoxFuture<'static, Result<Spawned, ActorError>> + Send + Sync;
-
 /// How to start a child, as often as it takes.
 #[derive(Clone)]
 pub struct ChildSpec {
@@ -38,7 +35,9 @@ pub struct ChildSpec {
     pub(super) system: System,
     pub(super) restart: Restart,
     pub(super) stop_within: Duration,
-    spawn: Arc<Spawn>,
+    /// The actor's kind, and whether it supervises.
+    kind: (&'static str, bool),
+    cell: Cell,
 }
 
 impl std::fmt::Debug for ChildSpec {
@@ -55,33 +54,13 @@ impl ChildSpec {
     ) -> Self {
         let channel = mailbox.channel().to_arc();
         let system = channel.system.clone();
-        let port = Arc::clone(&channel) as Arc<dyn Port>;
-        let factory: Arc<dyn Fn() -> A + Send + Sync> = Arc::new(factory);
-        let spawn = move |supervisor: Option<ractor::ActorCell>| -> BoxFuture<'static, _> {
-            let cell = Cell {
-                mailbox: mailbox.clone(),
-                factory: Arc::clone(&factory),
-            };
-            let record_of = Arc::clone(&channel);
-            Box::pin(async move {
-                record_of.record.kind.get_or_init(|| (A::KIND, A::SUPERVISES));
-                let spawned = match supervisor {
-                    Some(supervisor) => ractor::Actor::spawn_linked(None, cell, (), supervisor).await,
-                    None => ractor::Actor::spawn(None, cell, ()).await,
-                };
-                let (life, ended) = spawned?;
-                Ok(Spawned {
-                    life: life.get_cell(),
-                    ended,
-                })
-            })
-        };
         Self {
-            port,
+            port: channel,
             system,
             restart: Restart::Permanent,
             stop_within: STOP_WITHIN,
-            spawn: Arc::new(spawn),
+            kind: (A::KIND, A::SUPERVISES),
+            cell: Cell::new(mailbox, factory),
         }
     }
 
@@ -127,8 +106,27 @@ impl ChildSpec {
         if !self.record().exits().is_empty() {
             self.record().metrics.restarts.fetch_add(1, Ordering::Relaxed);
         }
-        (self.spawn)(supervisor).await
+        self.record().kind.get_or_init(|| self.kind);
+        spawn_cell(self.cell.clone(), supervisor).await
     }
+}
+
+/// Boxed, so that ractor's loop is compiled in this crate alone.
+fn spawn_cell(
+    cell: Cell,
+    supervisor: Option<ractor::ActorCell>,
+) -> BoxFuture<'static, Result<Spawned, ActorError>> {
+    Box::pin(async move {
+        let spawned = match supervisor {
+            Some(supervisor) => ractor::Actor::spawn_linked(None, cell, (), supervisor).await,
+            None => ractor::Actor::spawn(None, cell, ()).await,
+        };
+        let (life, ended) = spawned?;
+        Ok(Spawned {
+            life: life.get_cell(),
+            ended,
+        })
+    })
 }
 
 /// What all lives of a supervisor have in common: children started while it runs outlive its own restart.
