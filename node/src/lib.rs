@@ -4,7 +4,8 @@
 //! # Layout
 //! - `bench`: benchmarks;
 //! - `cli`: the command line;
-//! - `tree`: the supervision tree, which is the node; `stored_trees`: the list of what it stores.
+//! - `tree`: the supervision tree, which is the node; `stored_trees`: the list of what it stores;
+//! - `trial_build`: the notice of an unoptimised program.
 //!
 //! Settings are in `config/`, the port for people and clients in `edge/`.
 
@@ -14,6 +15,7 @@ mod stored_trees;
 #[cfg(test)]
 mod tests;
 mod tree;
+mod trial_build;
 
 use std::process::ExitCode;
 use std::time::Duration;

@@ -113,11 +113,8 @@ async fn measure(node: &BenchNode, chats: u32, progress: Progress<'_>) -> Result
         ),
     ];
     let stages = [asked, compacted, deleted, emptied];
-    let mut text = vec![table(&stages).into(), "\n".into(), limits_table(&limits).into()];
+    let text = vec![table(&stages).into(), "\n".into(), limits_table(&limits).into()];
     let debug_build = cfg!(debug_assertions);
-    if debug_build {
-        text.push("this is a debug build: the figures say nothing about a release\n".into());
-    }
     let figures =
         json!({ "debug_build": debug_build, "questions": questions, "stages": stages, "bars": limits });
     Report::new(&figures, text)

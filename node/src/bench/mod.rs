@@ -59,6 +59,11 @@ pub enum BenchCommand {
 
 /// Runs a benchmark.
 pub async fn run(command: BenchCommand, output: Output) -> Result<ExitCode, CliError> {
+    if let Some(notice) = crate::trial_build::NOTICE
+        && !matches!(command, BenchCommand::Fixture(_))
+    {
+        output.note(notice);
+    }
     let progress = |step: &str| output.note(step);
     match command {
         BenchCommand::Gateway(args) => show(gateway::run(&args, &progress).await.map_err(failed)?, output)?,

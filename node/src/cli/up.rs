@@ -32,6 +32,7 @@ use super::log_format::{EscapedFields, JsonLines};
 use super::log_layer::KeptLines;
 use super::{log_filter, members, recovery};
 use crate::tree::{Node, REMOVED};
+use crate::trial_build;
 
 /// Time to stop the actors, after work was handed over and calls have finished. Service managers kill the process a little later
 /// (`STOP_MARGIN_S` in `service`).
@@ -232,6 +233,9 @@ async fn serve(
 async fn greet(node: &Node) {
     let url = node.state.address.url();
     println!("troupe {} is up at {url}", env!("CARGO_PKG_VERSION"));
+    if let Some(notice) = trial_build::NOTICE {
+        println!("{notice}");
+    }
     if node.state.address.public_url().is_some() {
         println!("listening on {}", node.state.config.edge.listen);
     }

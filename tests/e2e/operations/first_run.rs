@@ -44,6 +44,20 @@ async fn the_first_key_is_in_a_file_and_in_no_log() {
 }
 
 #[tokio::test]
+async fn only_an_unoptimised_build_says_that_it_is_for_trying() {
+    let is_unoptimised = binary::path().parent().unwrap().ends_with("debug");
+    let has_notice = |text: &str| text.contains("for trying") && text.contains("cargo run --release");
+    let node = Node::start().await;
+    let printed = async || node.log().contains("troupe key login-link").then_some(());
+    eventually("the greeting of the node", PRINTED_WITHIN, printed).await;
+    assert_eq!(has_notice(&node.log()), is_unoptimised, "{}", node.log());
+
+    let bench = node.cli(&["bench", "questions", "--questions", "10"]).await;
+    assert_eq!(has_notice(&bench.stderr), is_unoptimised, "{bench:?}");
+    bench.ok();
+}
+
+#[tokio::test]
 async fn a_terminal_shows_the_first_key_and_a_login_link() {
     let folder = tempfile::tempdir().unwrap();
     let line = format!(

@@ -86,11 +86,8 @@ pub async fn run(args: &CompanyArgs, progress: Progress<'_>) -> Result<Report, B
     cluster.end().await;
     let rows = rows?;
     let limits = limits(&rows);
-    let mut text = vec![table(&rows).into(), "\n".into(), limits_table(&limits).into()];
+    let text = vec![table(&rows).into(), "\n".into(), limits_table(&limits).into()];
     let debug_build = cfg!(debug_assertions);
-    if debug_build {
-        text.push("this is a debug build: the figures say nothing about a release\n".into());
-    }
     Report::new(
         &json!({ "debug_build": debug_build, "sizes": rows, "bars": limits }),
         text,

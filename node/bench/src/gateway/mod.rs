@@ -208,9 +208,6 @@ impl Figures {
         if !self.limits.is_empty() {
             text.extend(["\n".into(), limits_table(&self.limits).into()]);
         }
-        if self.debug_build {
-            text.push("this is a debug build: the figures say nothing about a release\n".into());
-        }
         text
     }
 }

@@ -87,6 +87,9 @@ fn check_flags(listen: Option<SocketAddr>) -> Result<(), CliError> {
 
 async fn show(sandbox: &Sandbox, listen: Option<SocketAddr>) -> Result<(), CliError> {
     let examples = Examples::read()?;
+    if let Some(notice) = crate::trial_build::NOTICE {
+        OUTPUT.note(notice);
+    }
     OUTPUT.note("Starting the demo …");
     let nodes = Nodes::start(sandbox, listen).await?;
     let admin = nodes.client(0, None)?;
