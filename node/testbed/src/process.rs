@@ -29,6 +29,15 @@ pub fn cpu_time_of(pids: &[u32]) -> io::Result<Duration> {
     pids.iter().map(|&pid| cpu_time(pid)).sum()
 }
 
+/// CPU time of all descendants of a process: those that run, and those that have ended and were waited for.
+pub fn descendants_cpu_time(pid: u32) -> Duration {
+    let mut total = Stat::read(pid).map_or(Duration::ZERO, |stat| stat.ended_children_cpu_time);
+    for stat in descendants(pid).into_iter().flat_map(Stat::read) {
+        total += stat.cpu_time + stat.ended_children_cpu_time;
+    }
+    total
+}
+
 /// CPU time that the calling thread has used so far, with a resolution of nanoseconds.
 pub fn thread_cpu_time() -> Duration {
     let time = clock_gettime(ClockId::ThreadCPUTime);
@@ -173,6 +182,7 @@ struct Stat {
     state: char,
     parent: u32,
     cpu_time: Duration,
+    ended_children_cpu_time: Duration,
 }
 
 impl Stat {
@@ -190,6 +200,7 @@ impl Stat {
             state: fields.first()?.chars().next()?,
             parent: u32::try_from(number(4)?).ok()?,
             cpu_time: Duration::from_millis((number(14)? + number(15)?) * TICK_MS),
+            ended_children_cpu_time: Duration::from_millis((number(16)? + number(17)?) * TICK_MS),
         })
     }
 }
