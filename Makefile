@@ -19,7 +19,7 @@ FUZZ_SECONDS ?= 600
 # Damaged files that the readers of documents are given.
 FUZZ_FILES ?= 50000
 # The release from which test-upgrade upgrades, and its program; TROUPE_RELEASED may name one that is built already.
-RELEASED_COMMIT = ee2426ca
+RELEASED_COMMIT = daab563d
 RELEASED = $(or $(TROUPE_RELEASED),$(abspath $(TARGET_DIR))/released/troupe-$(RELEASED_COMMIT))
 # The catalogue that CATALOG_FILE names, for a benchmark's command. Asked when it is used, so that other targets need none.
 WITH_CATALOG = CATALOG_FILE="$(or $(realpath $(CATALOG_FILE)),$(error $@ needs CATALOG_FILE=FILE, an existing catalogue; tests/harness/catalog_file.rs has the format))"
@@ -27,14 +27,14 @@ WITH_CATALOG = CATALOG_FILE="$(or $(realpath $(CATALOG_FILE)),$(error $@ needs C
 DENY = $$([ -x tests/.cache/cargo-deny/bin/cargo-deny ] && echo tests/.cache/cargo-deny/bin/cargo-deny || echo cargo deny)
 
 .PHONY: help run setup build dist test test-rust test-models test-browser test-planner test-clients test-packages test-upgrade faults fuzz
-.PHONY: test-long test-catalog test-kubernetes
+.PHONY: check test-long test-catalog test-kubernetes
 .PHONY: web web-check bench bench-requests bench-index bench-catalog bench-setup bench-cluster bench-replicas bench-company bench-documents bench-tables bench-browser lint deny fmt clean-cache
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  %-16s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
 
-run: ## build from source and start a node
-	$(CARGO) run --release
+run: ## build without optimisation, for trying, and start a node
+	$(CARGO) run
 
 setup: ## fetch what the tests need: real MCP servers, model, Chromium
 	tests/setup
@@ -53,10 +53,15 @@ dist: $(if $(TROUPE_BIN),,build) ## packages for users, in target/packages; TROU
 
 test: setup test-rust test-models test-browser ## set up and run the tests: unit, end-to-end with real servers, models, browser
 
+check: ## format, clippy, and the tests that the changes since the upstream branch or SINCE=COMMIT can affect; needs setup once
+	$(CARGO) fmt --all --check
+	$(CARGO) clippy --workspace --all-targets -- -D warnings
+	tests/check $(SINCE)
+
 # All is built at once, as later steps need it: what is built for one crate alone has other features and begins anew.
-test-rust: ## unit and end-to-end tests; needs setup once
+test-rust: ## unit and end-to-end tests, or those of the nextest filterset SELECT; needs setup once
 	$(CARGO) build --workspace --bins --tests
-	TROUPE_BIN="$(DEBUG_BIN)" tests/in_memory tests/run --quick
+	TROUPE_BIN="$(DEBUG_BIN)" tests/in_memory tests/run $(if $(SELECT),--select '$(SELECT)',--quick)
 
 test-models: ## how well the real models find tools, hear, speak and read; needs setup once
 	tests/models/run
