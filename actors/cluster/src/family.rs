@@ -13,7 +13,7 @@ use troupe_protocol::cluster::frame::{ClusterTiming, WIRE_VERSION_MAX, WIRE_VERS
 use troupe_protocol::cluster::{Epoch, Member, MemberState, NodeLabels, Role};
 use troupe_protocol::error::{Code, Coded};
 use troupe_protocol::id::{ActorPath, NodeId};
-use troupe_runtime::{ChildSpec, Strategy, SupervisorSpec, System};
+use troupe_runtime::{ChildSpec, Strategy, SupervisorSpec, System, boxed_future};
 use troupe_store::{Store, StoreError, TypedTree};
 
 use crate::admission::Admission;
@@ -139,6 +139,7 @@ pub(super) fn entry(store: &Store) -> Result<TypedTree<Entry>, StoreError> {
 ///
 /// # Errors
 /// [`ClusterStartError`].
+#[boxed_future]
 pub async fn start(parts: ClusterParts) -> Result<StartedCluster, ClusterStartError> {
     let (identity, entry) = enter(&parts).await?;
     let (system, path) = (parts.system.clone(), parts.path.clone());

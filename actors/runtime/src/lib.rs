@@ -43,6 +43,11 @@ pub use actor::supervisor::{
 };
 pub use actor::system::{Root, System, SystemConfig};
 pub use actor::{Actor, ActorError, Message, NoMessage, context, directory, mailbox, supervisor, system};
+/// Makes an `async fn` return a boxed future.
+///
+/// Each crate that awaits a plain `async fn` compiles it again, with all that it awaits. Put this on a large function that other crates
+/// call: it is then compiled once, with the optimisation of its own crate, and each call costs one allocation.
+pub use async_recursion::async_recursion as boxed_future;
 pub use boxed::boxed;
 pub use deadline::Deadline;
 pub use opaque::OpaqueArc;

@@ -27,7 +27,7 @@ use troupe_cluster::retry_budget::RetryBudget;
 use troupe_cluster::{
     ActorLocation, ClusterError, ClusterHandle, EntityContext, EntityHost, Nowhere, ServiceError, Streamed,
 };
-use troupe_runtime::Deadline;
+use troupe_runtime::{Deadline, boxed_future};
 
 /// Longest pause before the owner is located again.
 const LOOK_AGAIN_AFTER: Duration = Duration::from_millis(100);
@@ -133,6 +133,7 @@ impl ConversationsHandle {
     /// Sends a request to the conversation's actor, on any node.
     ///
     /// A request that was lost with its node is repeated: all of them are safe to repeat.
+    #[boxed_future]
     pub(super) async fn question(
         &self,
         id: ConversationId,
@@ -206,6 +207,7 @@ impl ConversationsHandle {
     }
 
     /// Answers with this node's own actor.
+    #[boxed_future]
     pub(super) async fn answer_here(
         &self,
         id: ConversationId,

@@ -9,7 +9,7 @@ use troupe_protocol::access::Principal;
 use troupe_protocol::document::{CollectionName, Document, DocumentId};
 use troupe_protocol::text::{is_direction_mark, shortened};
 use troupe_protocol::time::Timestamp;
-use troupe_runtime::Deadline;
+use troupe_runtime::{Deadline, boxed_future};
 use troupe_store::BlobId;
 use troupe_store::replicated::WRITE_WITHIN;
 use ulid::Ulid;
@@ -56,6 +56,7 @@ impl DocumentsHandle {
     /// # Errors
     /// When the file type is not supported, the principal may not add to the collection, a limit or quota is reached, or
     /// storing fails.
+    #[boxed_future]
     pub async fn add(&self, new: NewDocument, principal: &Principal) -> Result<Document, DocumentError> {
         let name = file_name(&new.name)?;
         let media_type = media_type_of(&name, &new)?;

@@ -7,6 +7,7 @@ use troupe_protocol::server::{Audience, ServerName};
 use troupe_protocol::upstream::UpstreamInfo;
 use troupe_protocol::virtual_server::VirtualKind;
 use troupe_registry::{VirtualServer, VirtualServerError};
+use troupe_runtime::boxed_future;
 
 use super::refusal::Refusal;
 use super::{Gateway, tasks};
@@ -31,6 +32,7 @@ impl Gateway {
     ///
     /// # Errors
     /// If the server cannot be reached.
+    #[boxed_future]
     pub async fn introduce(
         &self,
         endpoint: &Endpoint,

@@ -50,6 +50,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use compact_str::CompactString;
+use futures::future::BoxFuture;
 use serde_json::value::RawValue;
 use tokio::sync::mpsc;
 use tokio::time::Instant;
@@ -65,7 +66,7 @@ use troupe_protocol::mcp::{ClientCapabilities, Era, ListKind, LogLevel, method, 
 use troupe_protocol::server::name::BUILTIN_SERVER;
 use troupe_protocol::server::{Audience, ServerName};
 use troupe_registry::{RegistryHandle, VirtualServersHandle};
-use troupe_runtime::{Deadline, OpaqueArc, boxed};
+use troupe_runtime::{Deadline, OpaqueArc, boxed, boxed_future};
 
 use crate::answer::Answer;
 use crate::endpoint::Endpoint;
@@ -188,8 +189,8 @@ impl Gateway {
     }
 
     /// The answer to a request. What goes wrong on the way is an answer too.
-    pub fn answer(&self, request: ClientRequest) -> impl Future<Output = Answer> {
-        early::as_one_request(self.answer_request(request))
+    pub fn answer(&self, request: ClientRequest) -> BoxFuture<'_, Answer> {
+        boxed(|| early::as_one_request(self.answer_request(request)))
     }
 
     async fn answer_request(&self, mut request: ClientRequest) -> Answer {
@@ -282,6 +283,7 @@ impl Gateway {
     ///
     /// # Errors
     /// If the table of sessions does not answer.
+    #[boxed_future]
     pub async fn end_session(&self, session: &Session) -> Result<(), SessionError> {
         let (id, sessions) = (session.id.clone(), &self.parts.sessions);
         sessions.close(id.as_str(), &session.settled.owner).await?;

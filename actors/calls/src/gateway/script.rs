@@ -124,8 +124,7 @@ impl ClientHost {
             in_script: Some(Arc::clone(&learnt)),
             ..self.request.clone()
         };
-        let answering: BoxFuture<'_, Answer> = Box::pin(self.gateway.answer(request));
-        let result = match answering.await {
+        let result = match self.gateway.answer(request).await {
             Answer::Result(result) => {
                 self.results_bytes.fetch_add(result.len(), Relaxed);
                 complete(&result)

@@ -11,7 +11,7 @@ use troupe_protocol::mcp::{Era, Profile, method};
 use troupe_protocol::server::ServerName;
 use troupe_protocol::server::name::BUILTIN_SERVER;
 use troupe_protocol::virtual_server::VirtualKind;
-use troupe_runtime::Deadline;
+use troupe_runtime::{Deadline, boxed_future};
 
 use super::aggregate::required_uri;
 use super::refusal::Refusal;
@@ -79,6 +79,7 @@ impl Gateway {
     }
 
     /// Subscribes a modern client to these resources, as far as their servers support it.
+    #[boxed_future]
     pub async fn subscribe(&self, endpoint: &Endpoint, client: &Client, uris: &[String]) -> Subscribed {
         let watching = uris.iter().take(SUBSCRIPTIONS_MAX).map(|uri| async move {
             match self.watch(endpoint, client, uri).await {

@@ -16,7 +16,7 @@ use troupe_protocol::server::ServerName;
 use troupe_protocol::virtual_server::{VirtualDetail, VirtualItem, VirtualKind, VirtualWarning};
 use troupe_registry::virtual_servers::{members, view};
 use troupe_registry::{VirtualServer, VirtualServerError};
-use troupe_runtime::boxed;
+use troupe_runtime::{boxed, boxed_future};
 
 use super::aggregate::{listed, no_reference, required_uri, start_of, with_member};
 use super::client_lists::ListClient;
@@ -56,12 +56,14 @@ impl Gateway {
     }
 
     /// Everything about a virtual server, with what of it does not fit the servers behind it now.
+    #[boxed_future]
     pub async fn describe_virtual(&self, name: &str) -> Option<VirtualDetail> {
         let server = self.parts.virtual_servers.get(name)?;
         Some(self.detail_of(&server).await)
     }
 
     /// As [`Self::describe_virtual`], for a given record.
+    #[boxed_future]
     pub async fn detail_of(&self, server: &VirtualServer) -> VirtualDetail {
         let offered = self.look_up(server).await;
         let mut warnings = Vec::new();

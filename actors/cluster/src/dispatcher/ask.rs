@@ -13,7 +13,7 @@ use crate::error::ClusterError;
 use crate::host::{ObserveTopic, Parts};
 use crate::link::{LinkError, Service, ServiceError, StreamItem};
 use crate::view::{ActorLocation, Nowhere};
-use troupe_runtime::Deadline;
+use troupe_runtime::{Deadline, boxed_future};
 
 /// How long a request waits for an address to have a reachable owner, if the deadline allows.
 const PATIENCE: Duration = Duration::from_secs(3);
@@ -42,6 +42,7 @@ enum Attempt {
 
 impl ClusterContext {
     /// Asks the owner of the address. Parts of the answer go to `parts`, if there is one.
+    #[boxed_future]
     pub async fn ask(
         &self,
         address: &Address,

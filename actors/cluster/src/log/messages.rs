@@ -12,7 +12,7 @@ use tokio::sync::watch;
 use troupe_protocol::cluster::{ClusterWarning, LogStatus, Membership, Role};
 use troupe_protocol::id::NodeId;
 use troupe_protocol::time::Timestamp;
-use troupe_runtime::Deadline;
+use troupe_runtime::{Deadline, boxed_future};
 use troupe_store::replicated::LogIndex;
 use troupe_store::{RecordBatch, ReplicatedWrites, Store, WriteError};
 
@@ -45,6 +45,7 @@ impl LogHandle {
     ///
     /// # Errors
     /// When the stored data cannot be read.
+    #[boxed_future]
     pub async fn open(
         own: NodeId,
         store: Store,
@@ -91,6 +92,7 @@ impl LogHandle {
     ///
     /// # Errors
     /// [`LogError`] says whether it may have been written all the same.
+    #[boxed_future]
     pub async fn write(&self, command: Command, deadline: Deadline) -> Result<Written, LogError> {
         forward::write(&self.core, command, deadline).await
     }
@@ -99,6 +101,7 @@ impl LogHandle {
     ///
     /// # Errors
     /// As [`write`](Self::write).
+    #[boxed_future]
     pub async fn change(&self, command: MemberCommand, deadline: Deadline) -> Result<Written, LogError> {
         self.write(Command::Member(command), deadline).await
     }
@@ -108,6 +111,7 @@ impl LogHandle {
     ///
     /// # Errors
     /// When no majority can be reached.
+    #[boxed_future]
     pub async fn linearize(&self, deadline: Deadline) -> Result<u64, LogError> {
         forward::linearize(&self.core, deadline).await
     }

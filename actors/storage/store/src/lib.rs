@@ -79,7 +79,7 @@ use lock::FolderLock;
 use record_check::RecordCheck;
 use replicated::{ReplicatedCore, WriteHook};
 use sled_engine::SledEngine;
-use troupe_runtime::{Deadline, OpaqueArc};
+use troupe_runtime::{Deadline, OpaqueArc, boxed_future};
 use unreadable::Inspection;
 
 /// A data folder that is this process's alone, before its store is opened.
@@ -229,6 +229,7 @@ impl Store {
     ///
     /// # Errors
     /// When a guard does not hold, the batch is too large, or the log (or disk) does not take it.
+    #[boxed_future]
     pub async fn write_records(&self, batch: RecordBatch, deadline: Deadline) -> Result<(), WriteError> {
         let Some(hook) = self.hook_for(&batch) else {
             return self.write_entry(batch, deadline).await;
@@ -238,6 +239,7 @@ impl Store {
     }
 
     /// Writes a batch as it is, as one entry of the log.
+    #[boxed_future]
     async fn write_entry(&self, batch: RecordBatch, deadline: Deadline) -> Result<(), WriteError> {
         if batch.is_empty() {
             return Ok(());

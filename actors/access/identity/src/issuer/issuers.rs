@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use jsonwebtoken::decode_header;
 use troupe_protocol::access::{Account, AccountSubject, Principal, UserId};
+use troupe_runtime::boxed_future;
 use url::Url;
 
 use super::{
@@ -93,6 +94,7 @@ impl Issuers {
     ///
     /// # Errors
     /// [`TokenError`].
+    #[boxed_future]
     pub async fn authenticate(&self, token: &str, path: &str) -> Result<Principal, TokenError> {
         if token.len() > TOKEN_BYTES_MAX {
             let reason = format!(
@@ -172,6 +174,7 @@ impl Issuers {
     ///
     /// # Errors
     /// When the sign-in was not begun there, the authorization server refuses, or its account may not sign in.
+    #[boxed_future]
     pub async fn complete_sign_in(&self, kept: &str, back: ComingBack) -> Result<Principal, TokenError> {
         let mut parts = kept.split('.');
         let (state, verifier) = (parts.next().unwrap_or_default(), parts.next().unwrap_or_default());

@@ -9,7 +9,7 @@ use troupe_protocol::call_approval::{ApprovalId, CallApproval, CallApprovalDecis
 use troupe_protocol::call_record::{Decider, DeciderKind};
 use troupe_protocol::error::Code;
 use troupe_protocol::time::Timestamp;
-use troupe_runtime::Deadline;
+use troupe_runtime::{Deadline, boxed_future};
 use troupe_store::{RecordBatch, Versioned, WriteError};
 
 use super::form::FormAnswer;
@@ -133,6 +133,7 @@ impl ApprovalsHandle {
     ///
     /// # Errors
     /// [`ApprovalError`].
+    #[boxed_future]
     pub async fn ask(
         &self,
         needed: &ApprovalNeeded,
@@ -257,6 +258,7 @@ impl ApprovalsHandle {
     ///
     /// # Errors
     /// When the store cannot read the record.
+    #[boxed_future]
     pub async fn decided(
         &self,
         mut question: Question,

@@ -12,7 +12,7 @@ use troupe_protocol::jsonrpc::RawReply;
 use troupe_protocol::jsonrpc::edit::{self, ObjectEdits};
 use troupe_protocol::limits::WhenUnavailable;
 use troupe_protocol::mcp::{Era, ListKind, method};
-use troupe_runtime::Deadline;
+use troupe_runtime::{Deadline, boxed_future};
 use troupe_secrets::sensitive::{Found, Masker, Purpose};
 
 use super::GuardsHandle;
@@ -86,6 +86,7 @@ impl GuardsHandle {
     ///
     /// # Errors
     /// [`GuardRefusal`] if a guard refuses the call.
+    #[boxed_future]
     pub async fn check_request(
         &self,
         request: &CallContext<'_>,
@@ -130,6 +131,7 @@ impl GuardsHandle {
 
     /// Checks the reply of a server, and stores large results. Also returns notes for the record, and the guard that withholds the
     /// reply.
+    #[boxed_future]
     pub async fn check_reply(
         &self,
         request: &CallContext<'_>,

@@ -11,7 +11,7 @@ use troupe_protocol::guard::{Guard, GuardDefinition, ToolChange};
 use troupe_protocol::jsonrpc::RawReply;
 use troupe_protocol::mcp::{Descriptor, Era};
 use troupe_protocol::server::ServerName;
-use troupe_runtime::{Deadline, Mailbox, Reply};
+use troupe_runtime::{Deadline, Mailbox, Reply, boxed_future};
 use troupe_store::apply_changes::{apply_everywhere, apply_here};
 use troupe_store::replicated::WRITE_WITHIN;
 use troupe_store::{RecordBatch, ReplicatedTree};
@@ -194,6 +194,7 @@ impl GuardsHandle {
 
     /// Whether a tool's definition has changed since it was accepted. The first definition counts as accepted once the tool is
     /// called.
+    #[boxed_future]
     pub async fn is_held(&self, server: &ServerName, given: &Arc<Vec<Descriptor>>, tool: &str) -> bool {
         let Some(compared) = self.compared(server, given) else {
             return false;
@@ -264,6 +265,7 @@ impl GuardsHandle {
     }
 
     /// The answer to a request for a kept result.
+    #[boxed_future]
     pub async fn read_kept(
         &self,
         uri: &str,

@@ -37,7 +37,7 @@ use troupe_cluster::ClusterHandle;
 use troupe_protocol::access::Principal;
 use troupe_protocol::id::NodeId;
 use troupe_protocol::long_call::{CallProgress, LongCallId, LongCallState};
-use troupe_runtime::{ActorPath, ChildSpec, Deadline, System};
+use troupe_runtime::{ActorPath, ChildSpec, Deadline, System, boxed_future};
 use troupe_secrets::vault::VaultHandle;
 use troupe_store::replicated::{Index, WRITE_WITHIN};
 use troupe_store::{BlobId, RecordBatch, ReplicatedTree, Store, StoreError, Versioned, WriteError};
@@ -200,6 +200,7 @@ impl KeptHandle {
     ///
     /// # Errors
     /// [`KeptError::NotFound`], also for the call of another caller.
+    #[boxed_future]
     pub async fn get(&self, id: LongCallId, of: Option<&Principal>) -> Result<KeptCall, KeptError> {
         let key = id.to_string();
         if !self.context.records.contains(&key)? {

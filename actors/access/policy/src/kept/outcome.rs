@@ -10,7 +10,7 @@ use troupe_protocol::jsonrpc::{RawReply, edit};
 use troupe_protocol::long_call::{LongCallId, LongCallState};
 use troupe_protocol::mcp::Era;
 use troupe_protocol::time::Timestamp;
-use troupe_runtime::Deadline;
+use troupe_runtime::{Deadline, boxed_future};
 use troupe_store::{BlobId, RecordBatch, StoreError, WriteError};
 use ulid::Ulid;
 
@@ -62,6 +62,7 @@ impl KeptHandle {
     ///
     /// # Errors
     /// [`KeptError::ResultUnreachable`] while the nodes with the result are down. That is no outcome: it must not be delivered.
+    #[boxed_future]
     pub async fn outcome(&self, id: LongCallId, deadline: Deadline) -> Result<Outcome, KeptError> {
         // This node may learn of the end later than its caller.
         let ended = tokio::time::timeout_at(deadline.instant(), self.wait(id, KeptCall::has_ended));

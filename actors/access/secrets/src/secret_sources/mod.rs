@@ -36,7 +36,7 @@ use tokio::sync::broadcast;
 use tokio::time::Instant;
 use tokio_stream::wrappers::BroadcastStream;
 use troupe_protocol::access::{SecretName, SecretSourceInfo, SourceReference};
-use troupe_runtime::Deadline;
+use troupe_runtime::{Deadline, boxed_future};
 
 pub use error::{SourceError, SourceFailure};
 pub use refresh::{SecretsInUse, child};
@@ -106,6 +106,7 @@ impl SecretSources {
     ///
     /// # Errors
     /// When the source does not have the secret, does not allow it, or does not answer and the last value is too old.
+    #[boxed_future]
     pub async fn read(&self, name: &SecretName, deadline: Deadline) -> Result<SecretString, SourceError> {
         let (source, reference) = self.find(name)?;
         let current_for = source.current_for();

@@ -8,7 +8,7 @@ use futures::StreamExt;
 use futures::stream::{self, BoxStream};
 use secrecy::{ExposeSecret, SecretString};
 use troupe_protocol::access::{SecretInfo, SecretName, SecretTemplate, TemplatePart};
-use troupe_runtime::{Deadline, Mailbox, Reply};
+use troupe_runtime::{Deadline, Mailbox, Reply, boxed_future};
 use troupe_store::{Change, RecordBatch, ReplicatedTree, TreeChange, TreeFeed, WriteError};
 use zeroize::Zeroizing;
 
@@ -125,6 +125,7 @@ impl VaultHandle {
     ///
     /// # Errors
     /// When it is above [`SECRET_BYTES_MAX`](crate::secret_sources::SECRET_BYTES_MAX), the vault is full, or the store fails.
+    #[boxed_future]
     pub async fn put(&self, name: SecretName, value: SecretString) -> Result<SecretInfo, VaultError> {
         let put = || {
             let (name, value) = (name.clone(), value.clone());
@@ -337,6 +338,7 @@ impl VaultHandle {
     /// # Errors
     /// [`VaultError::NotFound`] with the name of the first secret that does not exist; [`VaultError::Source`] when a source does not
     /// give a secret.
+    #[boxed_future]
     pub async fn resolve_for(
         &self,
         template: &SecretTemplate,
@@ -390,6 +392,7 @@ impl VaultHandle {
     ///
     /// # Errors
     /// As [`resolve_for`](Self::resolve_for).
+    #[boxed_future]
     pub async fn resolve(
         &self,
         template: &SecretTemplate,

@@ -15,7 +15,7 @@ use troupe_outbound::{BuiltinError, BuiltinServer, LocalCall};
 use troupe_protocol::access::Principal;
 use troupe_protocol::mcp::{Era, ProtocolVersion, ToolDescriptor};
 use troupe_protocol::upstream::{ServerInfo, UpstreamInfo};
-use troupe_runtime::Deadline;
+use troupe_runtime::{Deadline, boxed_future};
 
 use super::call;
 use super::channel::{Access, Service};
@@ -44,6 +44,7 @@ impl GrpcServer {
     ///
     /// # Errors
     /// Why the service is unreachable, or has no tools.
+    #[boxed_future]
     pub async fn connect(
         descriptors: Option<&str>,
         access: &Access,

@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
-use troupe_runtime::Deadline;
+use troupe_runtime::{Deadline, boxed_future};
 
 use super::batch::{RecordBatch, RecordBytes, RecordChange, RecordGuard, RecordVersion, WriteError};
 use super::core::Applying;
@@ -92,6 +92,7 @@ impl Store {
     }
 
     /// The deadline is that of a batch that fits into one entry. Pieces have their own.
+    #[boxed_future]
     pub(super) async fn write_any_size(
         &self,
         batch: RecordBatch,

@@ -18,7 +18,7 @@ use hyper::{body::Incoming, client::conn::http1};
 use hyper_util::rt::TokioIo;
 use troupe_cluster::ClusterHandle;
 use troupe_protocol::{access::Principal, error::Code, id::NodeId, mcp::meta};
-use troupe_runtime::{Deadline, trace};
+use troupe_runtime::{Deadline, boxed_future, trace};
 
 use super::{PRINCIPAL, assert_principal};
 use crate::{ApiError, ApiResult};
@@ -108,6 +108,7 @@ pub async fn send(
 ///
 /// # Errors
 /// [`PeerError`].
+#[boxed_future]
 pub async fn try_send(
     peers: &PeerClient,
     node: NodeId,

@@ -26,6 +26,7 @@ use tokio_util::sync::CancellationToken;
 use troupe_config::EdgeConfig;
 use troupe_protocol::call_fault::UNKNOWN_CLIENT;
 use troupe_protocol::error::{Code, Problem};
+use troupe_runtime::boxed_future;
 
 use super::{
     Answered, Port,
@@ -108,6 +109,7 @@ const LINGER: Duration = Duration::from_millis(150);
 /// Serves until `stop` is cancelled, then finishes the running requests. Without an acceptor, plain HTTP only.
 ///
 /// Dropping the future closes all connections.
+#[boxed_future]
 pub async fn serve(
     listener: TcpListener,
     port: Port,

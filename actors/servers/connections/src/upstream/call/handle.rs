@@ -14,7 +14,7 @@ use troupe_protocol::id::{ActorPath, NodeId};
 use troupe_protocol::mcp::{Era, ListKind, Profile};
 use troupe_protocol::server::{Audience, ServerName, Sharing};
 use troupe_protocol::upstream::{CallId, CallInFlight, LogLine, UpstreamInfo, UpstreamState};
-use troupe_runtime::{ChildSpec, Deadline, Mailbox, OpaqueArc, SupervisorSpec, System, boxed};
+use troupe_runtime::{ChildSpec, Deadline, Mailbox, OpaqueArc, SupervisorSpec, System, boxed, boxed_future};
 
 use super::calls::CallTable;
 use super::connection_key::{ConnectionKey, Identity, OnBehalfOf};
@@ -222,6 +222,7 @@ impl UpstreamsHandle {
     /// Returns the handle of a server. Connects first if necessary.
     ///
     /// [`UpstreamError`] when the server is unknown or disabled, or cannot be started or reached in time.
+    #[boxed_future]
     pub async fn get(&self, name: &ServerName, deadline: Deadline) -> Result<UpstreamHandle, UpstreamError> {
         if let Some(builtin) = self.connection_pool.builtins.load().get(name) {
             return Ok(UpstreamHandle {
@@ -253,6 +254,7 @@ impl UpstreamsHandle {
     ///
     /// # Errors
     /// As [`Self::get`] and [`Self::for_clients`].
+    #[boxed_future]
     pub async fn get_for(
         &self,
         name: &ServerName,
@@ -373,6 +375,7 @@ impl UpstreamsHandle {
     ///
     /// # Errors
     /// [`WatchError`].
+    #[boxed_future]
     pub async fn watch(
         &self,
         upstream: &UpstreamHandle,

@@ -22,7 +22,7 @@ use troupe_protocol::error::Code;
 use troupe_protocol::long_call::{LongCall, LongCallId};
 use troupe_protocol::mcp::method;
 use troupe_protocol::server::ServerName;
-use troupe_runtime::Deadline;
+use troupe_runtime::{Deadline, boxed_future};
 
 use super::call::connection_key::OnBehalfOf;
 use super::call::handle::UpstreamsHandle;
@@ -59,6 +59,7 @@ impl UpstreamsHandle {
     ///
     /// # Errors
     /// As for looking.
+    #[boxed_future]
     pub async fn long_call(
         &self,
         id: LongCallId,
@@ -84,6 +85,7 @@ impl UpstreamsHandle {
     ///
     /// # Errors
     /// If the call does not exist or is another caller's, the principal may no longer call the tool, or the outcome cannot be read.
+    #[boxed_future]
     pub async fn look_at_long_call(
         &self,
         id: LongCallId,
@@ -119,6 +121,7 @@ impl UpstreamsHandle {
     ///
     /// # Errors
     /// If the store cannot read them.
+    #[boxed_future]
     pub async fn long_calls(&self, of: Option<&Principal>) -> Result<Vec<LongCall>, UpstreamError> {
         let Some(kept) = self.gate().kept() else {
             return Ok(Vec::new());
@@ -159,6 +162,7 @@ impl UpstreamsHandle {
     ///
     /// # Errors
     /// If the call does not exist or is another caller's, or the cluster does not take the write.
+    #[boxed_future]
     pub async fn cancel_long_call(
         &self,
         id: LongCallId,

@@ -145,7 +145,7 @@ async fn through_gateway(
         in_script: None,
         disconnected: None,
     };
-    match Box::pin(state.gateway.answer(request)).await {
+    match state.gateway.answer(request).await {
         Answer::Result(result) => Ok(Json(CallToolResponse {
             result: RawValue::from_string(result.into()).unwrap_or_default(),
             correlation_id: troupe_edge::problem::current_id(),

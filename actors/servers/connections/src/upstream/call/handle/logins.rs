@@ -7,7 +7,7 @@ use troupe_adapters::openapi;
 use troupe_protocol::server::{ServerName, Transport};
 use troupe_protocol::time::Timestamp;
 use troupe_protocol::upstream::{ServerLogin, ServerLoginStarted, ServerLoginState};
-use troupe_runtime::Deadline;
+use troupe_runtime::{Deadline, boxed_future};
 
 use super::UpstreamsHandle;
 use crate::upstream::call::pooled_server::PooledServer;
@@ -26,6 +26,7 @@ impl UpstreamsHandle {
     ///
     /// # Errors
     /// [`LoginError`].
+    #[boxed_future]
     pub async fn start_login(
         &self,
         name: &ServerName,
@@ -116,6 +117,7 @@ impl UpstreamsHandle {
     ///
     /// # Errors
     /// [`LoginError`].
+    #[boxed_future]
     pub async fn complete_login_in(
         &self,
         browser: Option<&str>,

@@ -5,7 +5,7 @@ use std::sync::{Arc, Weak};
 
 use troupe_outbound::UpstreamError;
 use troupe_protocol::server::ServerName;
-use troupe_runtime::Deadline;
+use troupe_runtime::{Deadline, boxed_future};
 
 use super::UpstreamsHandle;
 use crate::upstream::call::connection_key::ConnectionKey;
@@ -66,6 +66,7 @@ impl UpstreamsHandle {
     ///
     /// # Errors
     /// Why it did not start, as every user may read it.
+    #[boxed_future]
     pub async fn start_here(&self, name: &ServerName, deadline: Deadline) -> Result<(), UpstreamError> {
         let pool = &self.connection_pool;
         let pooled_server = pool.server_for(name, &ConnectionKey::SHARED, deadline).await?;

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use troupe_outbound::UpstreamError;
 use troupe_protocol::server::ServerName;
-use troupe_runtime::Deadline;
+use troupe_runtime::{Deadline, boxed_future};
 
 use super::UpstreamsHandle;
 use crate::upstream::log::LogRing;
@@ -24,6 +24,7 @@ impl UpstreamsHandle {
     ///
     /// # Errors
     /// When the server is not registered, a secret is not available, or the installation fails or takes ten minutes.
+    #[boxed_future]
     pub async fn install_packages(&self, name: &ServerName) -> Result<(), UpstreamError> {
         let pool = &self.connection_pool;
         let Some(server) = pool.servers.find(name) else {
@@ -59,6 +60,7 @@ impl UpstreamsHandle {
     }
 
     /// Why this node cannot run the server's command, as a phrase that every user may read. `None` if nothing speaks against it.
+    #[boxed_future]
     pub async fn cannot_run(&self, name: &ServerName) -> Option<String> {
         let transport = self.connection_pool.servers.find(name)?.transport?;
         if !crate::upstream::placed::is_process(&transport) {

@@ -13,7 +13,7 @@ use troupe_protocol::jsonrpc::{ErrorObject, RawReply, edit};
 use troupe_protocol::mcp::{Descriptor, Era, ListKind, PromptDescriptor, ResourceDescriptor, ToolDescriptor};
 use troupe_protocol::server::{ServerName, Transport};
 use troupe_protocol::upstream::UpstreamInfo;
-use troupe_runtime::{Deadline, OpaqueArc, boxed};
+use troupe_runtime::{Deadline, OpaqueArc, boxed, boxed_future};
 
 use crate::upstream::call::connection_pool::UpstreamConnectionPool;
 use crate::upstream::call::pooled_server::PooledServer;
@@ -115,6 +115,7 @@ impl UpstreamHandle {
     ///
     /// # Errors
     /// [`UpstreamError`]. A JSON-RPC error of the server is a reply.
+    #[boxed_future]
     pub async fn request(
         &self,
         method: &str,
@@ -341,6 +342,7 @@ impl UpstreamHandle {
     ///
     /// # Errors
     /// [`UpstreamError`] if the notification could not be sent.
+    #[boxed_future]
     pub async fn notify(
         &self,
         method: &str,
@@ -360,6 +362,7 @@ impl UpstreamHandle {
     ///
     /// # Errors
     /// [`UpstreamError`].
+    #[boxed_future]
     pub async fn list(
         &self,
         kind: ListKind,

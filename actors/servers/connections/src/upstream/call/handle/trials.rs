@@ -11,7 +11,7 @@ use troupe_protocol::access::{SecretName, SecretTemplate, TemplatePart};
 use troupe_protocol::mcp::{ListKind, Profile, ToolDescriptor};
 use troupe_protocol::server::{ClearText, SandboxSupport, ServerName, Transport};
 use troupe_protocol::upstream::{LogLine, UpstreamInfo};
-use troupe_runtime::Deadline;
+use troupe_runtime::{Deadline, boxed_future};
 
 use super::UpstreamsHandle;
 use crate::upstream::call::calls::CallTable;
@@ -41,6 +41,7 @@ pub struct Trial {
 impl UpstreamsHandle {
     /// Tests the connection to a server that is about to be registered: connects, lists the tools and disconnects.
     /// Without a start timeout, the node's default applies.
+    #[boxed_future]
     pub async fn try_out(
         &self,
         name: &ServerName,
@@ -122,6 +123,7 @@ impl UpstreamsHandle {
     }
 
     /// As [`Self::try_out`], for a transport that refers to secrets which are not stored yet.
+    #[boxed_future]
     pub async fn try_out_unsaved(
         &self,
         unsaved: &[(SecretName, ClearText)],

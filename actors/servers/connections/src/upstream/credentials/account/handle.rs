@@ -11,7 +11,7 @@ use troupe_protocol::mcp::Profile;
 use troupe_protocol::server::{Accounts, ServerName};
 use troupe_protocol::time::Timestamp;
 use troupe_protocol::upstream::{ServerLogin, ServerLoginStarted, ServerLoginState};
-use troupe_runtime::{Deadline, boxed};
+use troupe_runtime::{Deadline, boxed, boxed_future};
 
 use super::{AccountKey, AccountSecrets};
 use crate::upstream::call::connection_key::{ConnectionKey, Identity, OnBehalfOf};
@@ -59,6 +59,7 @@ impl UpstreamsHandle {
     ///
     /// # Errors
     /// As [`get`](Self::get); [`UpstreamError::NeedsAccount`] for a caller who has not connected one.
+    #[boxed_future]
     pub async fn get_as(
         &self,
         server: &ServerName,
@@ -95,6 +96,7 @@ impl UpstreamsHandle {
     ///
     /// # Errors
     /// As [`get`](Self::get); [`UpstreamError::NeedsAccount`] if the server rejects the credentials.
+    #[boxed_future]
     pub async fn try_account(&self, account: &AccountKey, timeout: Duration) -> Result<(), UpstreamError> {
         let (connection_pool, server) = (&self.connection_pool, &account.server);
         let registered = connection_pool.servers.find(server);
@@ -120,6 +122,7 @@ impl UpstreamsHandle {
     ///
     /// # Errors
     /// [`LoginError`].
+    #[boxed_future]
     pub async fn start_account_login(
         &self,
         identity: &str,

@@ -18,7 +18,7 @@ use troupe_protocol::access::{Principal, SecretName};
 use troupe_protocol::mcp::{Descriptor, Era, ListKind, ToolDescriptor};
 use troupe_protocol::server::{ServerName, Transport};
 use troupe_protocol::upstream::{ServerInfo, UpstreamInfo};
-use troupe_runtime::Deadline;
+use troupe_runtime::{Deadline, boxed_future};
 use url::Url;
 
 use crate::upstream::call::connection_key::OnBehalfOf;
@@ -73,6 +73,7 @@ impl UpstreamsHandle {
     ///
     /// # Errors
     /// As [`get`](Self::get).
+    #[boxed_future]
     pub async fn list_for(
         &self,
         server: &ServerName,
