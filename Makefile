@@ -28,7 +28,7 @@ DENY = $$([ -x tests/.cache/cargo-deny/bin/cargo-deny ] && echo tests/.cache/car
 
 .PHONY: help run setup build dist test test-rust test-models test-browser test-planner test-clients test-packages test-upgrade faults fuzz
 .PHONY: check test-long test-catalog test-kubernetes
-.PHONY: web web-check bench bench-requests bench-index bench-catalog bench-setup bench-cluster bench-replicas bench-company bench-documents bench-tables bench-browser lint deny fmt clean-cache
+.PHONY: web web-check bench bench-requests bench-index bench-catalog bench-setup bench-cluster bench-replicas bench-company bench-documents bench-tables bench-browser lint lint-fuzz deny fmt clean-cache
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  %-16s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -66,7 +66,7 @@ test-rust: ## unit and end-to-end tests, or those of the nextest filterset SELEC
 test-models: ## how well the real models find tools, hear, speak and read; needs setup once
 	tests/models/run
 
-test-long: setup ## the long and exhaustive tests that make test leaves out; not in CI
+test-long: setup ## the long and exhaustive tests that make test leaves out; weekly in CI
 	$(CARGO) build --workspace --bins --tests
 	TROUPE_BIN="$(DEBUG_BIN)" tests/in_memory tests/run --long
 	tests/models/run --long
@@ -179,7 +179,10 @@ bench-documents: ## how fast and how well passages are found, how fast a PDF is 
 lint: ## formatting, clippy, licences and advisories
 	$(CARGO) fmt --all --check
 	$(CARGO) clippy --workspace --all-targets -- -D warnings
-	$(MAKE) --no-print-directory deny
+	$(MAKE) --no-print-directory lint-fuzz deny
+
+lint-fuzz: ## compile the fuzz targets with clippy; needs no nightly toolchain
+	$(CARGO) clippy --manifest-path tests/fuzz/Cargo.toml --target-dir "$(TARGET_DIR)" --locked --no-default-features -- -D warnings
 
 deny: ## licences, advisories, sources of every dependency; with ADVISORIES=required, unreachable advisories are an error
 	tests/setup deny

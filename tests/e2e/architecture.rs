@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::path::{Path, PathBuf};
+use std::process::Command;
 
 fn root() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR"))
@@ -215,6 +216,34 @@ fn crates_stay_small() {
         .map(|file| fs::read_to_string(file.path()).expect("a text"));
     let lines: usize = texts.map(|text| lines_of_code(&text, "#")).sum();
     assert!(lines <= 3_400, "the sentences have {lines} lines");
+}
+
+/// The packages that Cargo compiles for this selection, each with its features.
+fn compiled_packages(selection: &[&str]) -> BTreeSet<String> {
+    let tree = Command::new(env!("CARGO"))
+        .args(["tree", "--locked", "--prefix", "none", "--format", "{p} {f}"])
+        .args(selection)
+        .current_dir(root())
+        .output()
+        .expect("cargo runs");
+    assert!(tree.status.success(), "{}", String::from_utf8_lossy(&tree.stderr));
+    let printed = String::from_utf8(tree.stdout).expect("UTF-8");
+    let lines = printed.lines().map(|line| line.trim_end_matches(" (*)"));
+    lines.map(str::to_owned).collect()
+}
+
+/// A feature that only the tests enable makes `make test` compile that dependency again, and all that depend on it.
+#[test]
+fn the_tests_reuse_the_dependencies_of_cargo_run() {
+    let of_program = compiled_packages(&["--edges", "normal,build"]);
+    let of_tests = compiled_packages(&["--workspace", "--edges", "normal,build,dev"]);
+    let compiled_again: Vec<&str> = of_program
+        .difference(&of_tests)
+        .filter_map(|package| package.split(' ').next())
+        .filter(|name| !name.starts_with("troupe"))
+        .collect();
+    // The tests need its transports and macros, which the program should not compile. Only our crates depend on it.
+    assert_eq!(compiled_again, ["rmcp"]);
 }
 
 #[test]

@@ -11,7 +11,7 @@ import { promisify } from "node:util";
 const TESTS = resolve(import.meta.dirname, "../..");
 /** What `tests/setup` fetched. */
 export const CACHE = join(TESTS, ".cache");
-const BINARY = process.env.TROUPE_BIN ?? join(TESTS, "../target/release/troupe");
+const BINARY = process.env.TROUPE_BIN ?? join(TESTS, "../target/debug/troupe");
 const READY_WITHIN_MS = 60_000;
 const ONLINE_WITHIN_MS = 120_000;
 const SETTLED_WITHIN_MS = 60_000;
