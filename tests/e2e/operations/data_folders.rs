@@ -76,6 +76,33 @@ fn every_archive_has_a_test() {
     }
 }
 
+/// Release 0.3 let such a server fail over, and it still does.
+#[tokio::test]
+async fn a_server_of_0_3_with_a_writable_path_gets_a_warning_when_a_node_joins() {
+    let folder = tempfile::tempdir().expect("a temporary folder");
+    unpack("0.3.0", folder.path());
+    let first = NodeOptions::default()
+        .data(folder.path().join("data"))
+        .start()
+        .await;
+    let invitation = first.cli(&["node", "invite", "--json"]).await.json();
+    let mut second = NodeOptions::default().arguments(&["--name", "second"]).create();
+    second.use_key(&first.key);
+    second.join_at_start(invitation["join"].as_str().expect("a join string"));
+    second.start_again().await;
+    let enabled = json!({ "enabled": true });
+    first.api.patch("/api/v1/servers/boxed", &enabled).await.ok();
+
+    let warning = eventually("the warning", SOON, async || {
+        let status = first.api.get("/api/v1/status").await.ok();
+        let mut warnings = status["warnings"].as_array()?.iter();
+        let found = warnings.find(|warning| warning["code"] == "server_files_local")?;
+        Some(found["text"].to_string())
+    })
+    .await;
+    assert!(warning.contains("troupe server set boxed --on"), "{warning}");
+}
+
 fn archives() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("data_folders")
 }

@@ -25,7 +25,7 @@ use crate::trace::{self, Step};
 pub struct Context<A: Actor> {
     mailbox: Mailbox<A::Message>,
     pub(super) life: ractor::ActorCell,
-    tasks: Tasks,
+    tasks: OwnedTasks,
 }
 
 /// A message that will be sent later.
@@ -41,7 +41,7 @@ impl TimerHandle {
 
 impl<A: Actor> Context<A> {
     pub(super) fn new(mailbox: Mailbox<A::Message>, life: ractor::ActorCell) -> Self {
-        let tasks = Tasks {
+        let tasks = OwnedTasks {
             owner: mailbox.channel().to_arc(),
             system: mailbox.channel().system.clone(),
             running: Mutex::new(JoinSet::new()),
@@ -112,13 +112,13 @@ impl<A: Actor> Context<A> {
 /// The tasks of one life. They are aborted when it ends, so that no task outlives its owner.
 ///
 /// Their futures are boxed, because tokio's code for a task would otherwise be compiled again for each of them.
-struct Tasks {
+struct OwnedTasks {
     owner: Arc<dyn Port>,
     system: System,
     running: Mutex<JoinSet<()>>,
 }
 
-impl Tasks {
+impl OwnedTasks {
     fn spawn(
         &self,
         cause: Option<TraceContext>,

@@ -97,7 +97,8 @@ pub(super) fn merge(pages: Vec<CallRecordPage>, limit: usize) -> CallRecordPage 
     let unanswered = pages.iter().flat_map(|page| page.unanswered.clone()).collect();
     let mut items: Vec<CallRecord> = pages.into_iter().flat_map(|page| page.items).collect();
     items.retain(|record| broken_off.is_none_or(|oldest| record.id >= oldest));
-    items.sort_by_key(|record| std::cmp::Reverse(record.id));
+    // A copy that release 0.3 stored lacks the decider.
+    items.sort_by_key(|record| (std::cmp::Reverse(record.id), record.decided_by.is_none()));
     items.dedup_by_key(|record| record.id);
     let next_cursor = if items.len() > limit {
         items.truncate(limit);

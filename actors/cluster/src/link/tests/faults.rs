@@ -208,7 +208,7 @@ async fn releases_before_0_3_are_refused_whichever_node_dials() {
     assert!(!new.links.is_up(id(1)) && !new.links.is_up(id(4)));
 }
 
-/// Takes each node that names no version for one of release 0.3, once it is told so.
+/// Takes each node that names no version for one of release 0.3, once `has_learnt` is set.
 #[derive(Default)]
 struct LearningGate {
     has_learnt: AtomicBool,
