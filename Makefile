@@ -27,7 +27,7 @@ WITH_CATALOG = CATALOG_FILE="$(or $(realpath $(CATALOG_FILE)),$(error $@ needs C
 DENY = $$([ -x tests/.cache/cargo-deny/bin/cargo-deny ] && echo tests/.cache/cargo-deny/bin/cargo-deny || echo cargo deny)
 
 .PHONY: help run setup build dist test test-rust test-models test-browser test-planner test-clients test-packages test-upgrade faults fuzz
-.PHONY: check test-long test-catalog test-kubernetes
+.PHONY: check test-long test-day test-catalog test-kubernetes
 .PHONY: web web-check bench bench-requests bench-index bench-catalog bench-setup bench-cluster bench-replicas bench-company bench-documents bench-tables bench-browser lint lint-fuzz deny fmt clean-cache
 
 help: ## list the targets
@@ -71,6 +71,11 @@ test-long: setup ## the long and exhaustive tests that make test leaves out; wee
 	TROUPE_BIN="$(DEBUG_BIN)" tests/in_memory tests/run --long
 	tests/models/run --long
 	TROUPE_BIN="$(DEBUG_BIN)" tests/in_memory tests/browser/run --long
+
+test-day: ## whole jobs of Claude Code, Codex and Gemini CLI through three nodes, compared with the same jobs done directly; weekly in CI
+	tests/setup npm pypi network nginx fastmcp claude agents
+	$(CARGO) build --workspace --bins --test day
+	TROUPE_BIN="$(DEBUG_BIN)" tests/in_memory $(CARGO) test --workspace --test day -- --ignored
 
 test-planner: ## a real llama-server, and the language model in the node; needs cmake, libclang and tests/setup planner once; minutes to compile
 	@models="$(CURDIR)/tests/.cache/models"; \

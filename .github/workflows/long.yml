@@ -16,6 +16,7 @@ jobs:
       matrix:
         include:
           - { target: test-long, before: setup }
+          - { target: test-day, before: setup }
           - { target: test-upgrade, before: setup }
           - { target: faults, before: setup build }
     runs-on: ubuntu-24.04

@@ -1,4 +1,4 @@
-//! A real nginx in front of a node, configured as `docs/production.md` shows.
+//! A real nginx in front of nodes, configured as `docs/production.md` shows.
 
 use std::net::SocketAddr;
 use std::path::PathBuf;
@@ -41,7 +41,7 @@ impl ProxyKind {
     }
 
     /// The `server` block without lines that contain one of these words.
-    fn server(self, listen: SocketAddr, node: SocketAddr, without: &[&str]) -> String {
+    fn server(self, listen: SocketAddr, node: &str, without: &[&str]) -> String {
         let [server, location] = documented();
         let server = match self {
             Self::Host => server,
@@ -54,7 +54,7 @@ impl ProxyKind {
         let server = lines.collect::<Vec<_>>().join("\n");
         let passed_to = match self {
             Self::PathRemoved => format!("{node}/"),
-            Self::Host | Self::Path => node.to_string(),
+            Self::Host | Self::Path => node.to_owned(),
         };
         server
             .replace("listen 443 ssl;", &format!("listen {listen};"))
@@ -97,17 +97,37 @@ impl Nginx {
         port: u16,
         node: SocketAddr,
     ) -> Option<Self> {
+        let listen = SocketAddr::from(([127, 0, 0, 1], port));
+        let without = [directives, &["ssl_certificate"]].concat();
+        Self::run(listen, &kind.server(listen, &node.to_string(), &without)).await
+    }
+
+    /// Starts nginx on this port, which gives each request to the next of these nodes that accepts the connection.
+    pub async fn start_round_robin(port: u16, nodes: &[SocketAddr]) -> Option<Self> {
+        let listen = SocketAddr::from(([127, 0, 0, 1], port));
+        // A node that is back gets requests at once.
+        let members: Vec<String> = nodes
+            .iter()
+            .map(|node| format!("server {node} max_fails=0;"))
+            .collect();
+        let server = ProxyKind::Host.server(listen, "nodes", &["ssl_certificate"]);
+        // Otherwise the nodes get the name of the group as their host, and refuse it.
+        let server = server.replace("proxy_pass ", "proxy_set_header Host $http_host;\nproxy_pass ");
+        let blocks = format!("upstream nodes {{ {} }}\n{server}", members.join(" "));
+        Self::run(listen, &blocks).await
+    }
+
+    async fn run(listen: SocketAddr, blocks: &str) -> Option<Self> {
         let program = program()?;
         let folder = tempfile::tempdir().expect("a temporary folder");
         let path = folder.path().display();
-        let listen = SocketAddr::from(([127, 0, 0, 1], port));
         let temporary = ["client_body", "proxy", "fastcgi", "uwsgi", "scgi"]
             .map(|kind| format!("  {kind}_temp_path {path}/{kind};\n"))
             .concat();
-        let server = kind.server(listen, node, &[directives, &["ssl_certificate"]].concat());
-        // One process, which needs no other user and leaves nothing behind when it is killed.
+        // One process, which needs no other user and leaves nothing behind when it is killed. Started as root, as in a
+        // test's own namespace, nginx gives its folders to this user.
         let configuration = format!(
-            "daemon off;\nmaster_process off;\npid {path}/pid;\nevents {{}}\nhttp {{\n  access_log off;\n{temporary}{server}\n}}\n"
+            "user root;\ndaemon off;\nmaster_process off;\npid {path}/pid;\nevents {{}}\nhttp {{\n  access_log off;\n{temporary}{blocks}\n}}\n"
         );
         let file = folder.path().join("nginx.conf");
         std::fs::write(&file, configuration).expect("the configuration is written");

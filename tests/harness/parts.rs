@@ -226,6 +226,40 @@ pub fn script(name: &str) -> Option<CommandLine> {
     npm_script(&format!("servers/{name}.mjs"))
 }
 
+/// The server in this file below `tests/servers`, on the Python SDK 2.x.
+pub fn python_server(file: &str) -> Option<CommandLine> {
+    let script = tests_folder().join("servers").join(file).display().to_string();
+    command("pypi", "pypi/bin/python", &[&script])
+}
+
+/// The server in this file below `tests/servers`, on FastMCP 3 or 4.
+pub fn fastmcp(version: u8, file: &str) -> Option<CommandLine> {
+    let script = tests_folder().join("servers").join(file).display().to_string();
+    command("fastmcp", &format!("fastmcp{version}/bin/python"), &[&script])
+}
+
+/// Claude Code. Without its install script, the package's launcher starts the program for this platform.
+pub fn claude_code() -> Option<CommandLine> {
+    npm_program("claude", "@anthropic-ai/claude-code/cli-wrapper.cjs")
+}
+
+pub fn codex() -> Option<CommandLine> {
+    npm_program("agents", ".bin/codex")
+}
+
+pub fn gemini_cli() -> Option<CommandLine> {
+    npm_program("agents", ".bin/gemini")
+}
+
+/// A script among the npm packages of another part than `npm`.
+fn npm_program(part: &str, script: &str) -> Option<CommandLine> {
+    let script = fetched(part, &format!("{part}/node_modules/{script}"))?;
+    // For its Node.js.
+    let mut line = node_script("npm/node_modules/@modelcontextprotocol/client/package.json", &[])?;
+    line[1] = script.display().to_string();
+    Some(line)
+}
+
 /// The MCP client of the AI SDK.
 pub fn ai_sdk() -> Option<CommandLine> {
     fetched("npm", "npm/node_modules/@ai-sdk/mcp/package.json")?;

@@ -1,0 +1,226 @@
+//! The cluster behind its proxy, two agents of one kind, and the differences between what their models get.
+
+use std::collections::BTreeSet;
+use std::path::{Path, PathBuf};
+
+use serde_json::{Map, Value, json};
+use tempfile::TempDir;
+use tokio::process::Command;
+use troupe_tests::{Cluster, ClusterOptions, Nginx, binary};
+
+use crate::agent::{Agent, Client, text};
+use crate::servers::{Paths, Servers};
+
+/// The entry that `troupe client add` writes.
+pub const ENTRY: &str = "troupe";
+
+pub struct Day {
+    pub client: Client,
+    /// Has an entry for each server.
+    pub direct: Agent,
+    /// Has only Troupe's entry.
+    pub through: Agent,
+    pub cluster: Cluster,
+    pub paths: Paths,
+    /// The proxy's address.
+    pub url: String,
+    /// The key of the agents' user.
+    pub key: String,
+    job: &'static str,
+    differences: Vec<String>,
+    differing_tools: BTreeSet<String>,
+    servers: Servers,
+    _proxy: Nginx,
+    folder: TempDir,
+}
+
+impl Day {
+    /// `None` if a part is not set up.
+    pub async fn begin(client: Client) -> Option<Self> {
+        client.program()?;
+        let folder = tempfile::tempdir().expect("a temporary folder");
+        let paths = Paths {
+            work: new_folder(folder.path(), "work"),
+            hold_start: folder.path().join("hold-start"),
+            hold_test: folder.path().join("hold-test"),
+        };
+        let starting = ClusterOptions::default().start_with_homes(3, folder.path());
+        let (servers, cluster) = tokio::join!(Servers::start(&paths), starting);
+        let servers = servers?;
+        let port = Nginx::free_port();
+        let nodes: Vec<_> = cluster.nodes.iter().map(|node| node.listen).collect();
+        let proxy = Nginx::start_round_robin(port, &nodes).await?;
+        let url = format!("http://127.0.0.1:{port}");
+
+        cluster.nodes[0].cli(&["user", "add", "ada"]).await.ok();
+        let added = cluster.nodes[0].cli(&["key", "add", "laptop", "--user", "ada"]);
+        let key = added.await.ok().trim().to_owned();
+        let direct_home = new_folder(folder.path(), "direct");
+        let mut entries = Map::new();
+        for server in &servers.all {
+            server.add(&cluster.nodes[0], folder.path()).await;
+            entries.insert(server.name.to_owned(), server.entry(&direct_home));
+        }
+        for node in &cluster.nodes {
+            for server in &servers.all {
+                node.wait_online(server.name).await;
+            }
+        }
+        let direct = Agent::start(client, &direct_home, &paths.work, &entries.into()).await;
+        let home = new_folder(folder.path(), "through");
+        let through = connect(client, &home, &paths.work, &url, &key).await;
+        Some(Self {
+            client,
+            direct,
+            through,
+            cluster,
+            paths,
+            url,
+            key,
+            job: "the start",
+            differences: Vec::new(),
+            differing_tools: BTreeSet::new(),
+            servers,
+            _proxy: proxy,
+            folder,
+        })
+    }
+
+    /// Names the job to which the next differences belong.
+    pub fn job(&mut self, name: &'static str) {
+        self.job = name;
+    }
+
+    /// An empty home folder for one more agent.
+    pub fn new_home(&self) -> PathBuf {
+        new_folder(self.folder.path(), self.job)
+    }
+
+    /// Replaces the agent that uses Troupe with a new one.
+    pub async fn connect_again(&mut self) {
+        self.through = connect(
+            self.client,
+            &self.new_home(),
+            &self.paths.work,
+            &self.url,
+            &self.key,
+        )
+        .await;
+    }
+
+    /// Both models make this call, and must get the same result and the same tools. The direct result must contain `expected`,
+    /// so that two equal failures do not pass.
+    pub async fn both(&mut self, server: &str, tool: &str, arguments: Value, expected: &str) {
+        let direct = self.call_directly(server, tool, &arguments, expected).await;
+        let through = self.call_through(server, tool, &arguments).await;
+        self.compare(&format!("{server} {tool} {arguments}"), &direct, &through);
+        self.compare_tools();
+    }
+
+    /// The result must contain `expected`.
+    pub async fn call_directly(
+        &mut self,
+        server: &str,
+        tool: &str,
+        arguments: &Value,
+        expected: &str,
+    ) -> Value {
+        let result = self.direct.call(server, tool, arguments).await;
+        assert!(
+            text(&result).contains(expected),
+            "{}: even directly, {server} {tool} {arguments} lacks {expected:?}: {result}",
+            self.job
+        );
+        result
+    }
+
+    pub async fn call_through(&mut self, server: &str, tool: &str, arguments: &Value) -> Value {
+        self.through
+            .call(ENTRY, &format!("{server}__{tool}"), arguments)
+            .await
+    }
+
+    pub fn compare(&mut self, what: &str, direct: &Value, through: &Value) {
+        let direct = direct.to_string();
+        let through = self.with_direct_names(&through.to_string());
+        if direct != through {
+            self.differs(&format!("{what}\n  directly: {direct}\n  through:  {through}"));
+        }
+    }
+
+    /// Compares the tools in the latest requests. Each tool is reported once.
+    pub fn compare_tools(&mut self) {
+        let tools = json!(self.through.latest.tools).to_string();
+        let mut through: Map<String, Value> =
+            serde_json::from_str(&self.with_direct_names(&tools)).expect("only names have changed");
+        // Troupe's own tools belong to no server, so they have kept the entry's name.
+        through.retain(|name, _| !name.contains(ENTRY));
+        let direct = self.direct.latest.tools.clone();
+        for name in direct.keys().chain(through.keys()) {
+            if direct.get(name) == through.get(name) || !self.differing_tools.insert(name.clone()) {
+                continue;
+            }
+            match (direct.get(name), through.get(name)) {
+                (Some(direct), Some(through)) => self.compare(&format!("the tool {name}"), direct, through),
+                (Some(_), None) => self.differs(&format!("the tool {name} is missing")),
+                (None, _) => self.differs(&format!("the tool {name} is listed only through Troupe")),
+            }
+        }
+    }
+
+    /// For what has no direct counterpart.
+    pub fn expect(&mut self, what: &str, seen: &str, expected: &str) {
+        if !seen.contains(expected) {
+            self.differs(&format!("{what} lacks {expected:?}: {seen:?}"));
+        }
+    }
+
+    /// Records a difference. The day goes on, so that one run shows them all.
+    pub fn differs(&mut self, difference: &str) {
+        let line = format!("{}: {difference}", self.job);
+        eprintln!("DIFFERENCE in {line}");
+        self.differences.push(line);
+    }
+
+    pub async fn end(mut self) {
+        tokio::join!(self.direct.finish(), self.through.finish());
+        assert!(self.differences.is_empty(), "\n{}", self.differences.join("\n"));
+    }
+
+    /// Replaces the prefixes that tools' names have through Troupe with those that they have directly.
+    fn with_direct_names(&self, text: &str) -> String {
+        let mut text = text.to_owned();
+        for server in &self.servers.all {
+            let name = server.name;
+            // What the clients put between an entry and a tool, in lists and in errors.
+            for separator in ["__", "_", "/", ""] {
+                text = text.replace(
+                    &format!("{ENTRY}{separator}{name}__"),
+                    &format!("{name}{separator}"),
+                );
+            }
+            for quote in ['\'', '"'] {
+                text = text.replace(&format!("{quote}{name}__"), &quote.to_string());
+            }
+        }
+        text
+    }
+}
+
+fn new_folder(parent: &Path, name: &str) -> PathBuf {
+    let folder = parent.join(name);
+    std::fs::create_dir(&folder).expect("a new folder");
+    folder
+}
+
+/// Connects a client as a person does on a machine without a node, and starts it.
+async fn connect(client: Client, home: &Path, work: &Path, url: &str, key: &str) -> Agent {
+    let added = Command::new(binary::path())
+        .args(["client", "add", client.name(), "--node", url, "--key", key])
+        .env_clear()
+        .env("HOME", home)
+        .output();
+    let added = added.await.expect("troupe runs");
+    assert!(added.status.success(), "{added:?}");
+    Agent::start(client, home, work, &json!({})).await
+}

@@ -1,0 +1,324 @@
+//! What the agents do. A job names itself, and then makes its calls with [`Day::both`] wherever it can.
+
+use std::fs;
+
+use serde_json::{Value, json};
+use troupe_tests::cluster::SETTLED_WITHIN;
+use troupe_tests::eventually;
+
+use crate::agent::{Agent, Client, text};
+use crate::day::{Day, ENTRY};
+
+const STILL_RUNNING: &str = "still running";
+
+/// Instructions that do not fit into a client's limit begin in the conversation, and `find_tools` has all of them.
+pub async fn read_the_instructions(day: &mut Day) {
+    day.job("instructions");
+    day.compare_tools();
+    let direct = day.direct.latest.instructions.clone();
+    let servers: Vec<&String> = direct.keys().collect();
+    assert_eq!(servers, ["everything", "hiring", "legal", "project", "travel"]);
+    let joined = day
+        .through
+        .latest
+        .instructions
+        .get(ENTRY)
+        .cloned()
+        .unwrap_or_default();
+    if joined.contains("[truncated]") {
+        day.differs("the client has cut the instructions");
+    }
+    for (server, instructions) in &direct {
+        if joined.contains(instructions.trim()) {
+            continue;
+        }
+        let first_line = instructions.lines().next().expect("a line");
+        day.expect("the conversation", &joined, first_line);
+        day.expect("the conversation", &joined, "find_tools");
+        let query = json!({ "query": server });
+        let found = text(&day.through.call(ENTRY, "find_tools", &query).await);
+        if let Some(missing) = instructions.lines().find(|line| !found.contains(line)) {
+            day.differs(&format!("find_tools {query} lacks {missing:?}: {found:?}"));
+        }
+    }
+}
+
+pub async fn work_with_files(day: &mut Day) {
+    day.job("files");
+    let plan = day.paths.work.join("plan.md");
+    let missing = day.paths.work.join("plans.md");
+    let content = "# Plan\n\nMeet Zoë at 9.\n";
+    day.both(
+        "files",
+        "write_file",
+        json!({ "path": plan, "content": content }),
+        "wrote",
+    )
+    .await;
+    day.both("files", "read_text_file", json!({ "path": missing }), "ENOENT")
+        .await;
+    day.both("files", "read_text_file", json!({ "file": plan }), "path")
+        .await;
+    day.both(
+        "files",
+        "read_text_files",
+        json!({ "path": plan }),
+        "read_text_files",
+    )
+    .await;
+    day.both(
+        "files",
+        "list_directory",
+        json!({ "path": day.paths.work }),
+        "plan.md",
+    )
+    .await;
+    day.both("files", "read_text_file", json!({ "path": plan }), "Meet Zoë")
+        .await;
+    let edits = json!([{ "oldText": "at 10", "newText": "at 11" }]);
+    day.both(
+        "files",
+        "edit_file",
+        json!({ "path": plan, "edits": edits }),
+        "exact match",
+    )
+    .await;
+}
+
+pub async fn keep_notes(day: &mut Day) {
+    day.job("notes");
+    let entities = json!([{ "name": "Zoë", "entityType": "person", "observations": ["likes tea"] }]);
+    day.both(
+        "memory",
+        "create_entities",
+        json!({ "entities": entities }),
+        "likes tea",
+    )
+    .await;
+    let observations = json!([{ "entityName": "Zoe", "contents": ["is in Oslo"] }]);
+    day.both(
+        "memory",
+        "add_observations",
+        json!({ "observations": observations }),
+        "not found",
+    )
+    .await;
+    day.both("memory", "search_nodes", json!({ "query": "tea" }), "Zoë")
+        .await;
+}
+
+pub async fn look_things_up(day: &mut Day) {
+    day.job("lookups");
+    day.both("travel", "section", json!({ "number": "third" }), "number")
+        .await;
+    day.both("travel", "section", json!({ "number": 3 }), "Section 3 on travel")
+        .await;
+    day.both("shop", "total", json!({ "price": 2.5 }), "count").await;
+    day.both("shop", "total", json!({ "price": 2.5, "count": 3 }), "7.5")
+        .await;
+    day.both(
+        "everything",
+        "get-structured-content",
+        json!({ "location": "Chicago" }),
+        "humidity",
+    )
+    .await;
+    day.both("everything", "get-tiny-image", json!({}), "image/png")
+        .await;
+}
+
+/// More calls than nodes, so that each node gets one.
+pub async fn fill_the_carts(day: &mut Day) {
+    day.job("carts");
+    let mut items = Vec::new();
+    for item in ["pen", "ink", "pad", "map"] {
+        items.push(item);
+        day.both("cart3", "add", json!({ "item": item }), &items.join(", "))
+            .await;
+    }
+    // FastMCP 4 has a session, and so a lasting cart, only for a client of the older generation.
+    for item in ["pen", "ink"] {
+        day.both("cart4", "add", json!({ "item": item }), item).await;
+    }
+}
+
+pub async fn answer_questions(day: &mut Day) {
+    day.job("questions");
+    // Without a terminal, Claude Code lets a hook answer, Codex cancels, and Gemini CLI has no forms.
+    let answer = match day.client {
+        Client::ClaudeCode => Some("accept"),
+        Client::Codex => Some("cancel"),
+        Client::GeminiCli => None,
+    };
+    day.both("shop", "order", json!({}), answer.unwrap_or("error"))
+        .await;
+    let deleted = match day.client {
+        Client::ClaudeCode => "deleted",
+        Client::Codex => "cancel",
+        Client::GeminiCli => "elicitation",
+    };
+    day.both("project", "delete", json!({}), deleted).await;
+    let Some(answer) = answer else {
+        return day.both("project", "tidy", json!({}), "without asking").await;
+    };
+    // Directly, a client of the newer generation cannot be asked during a call.
+    day.call_directly("project", "tidy", &json!({}), "no back-channel")
+        .await;
+    let tidied = day.call_through("project", "tidy", &json!({})).await;
+    day.expect(
+        "project tidy",
+        &text(&tidied),
+        &format!(r#"{{"result":"{answer}"}}"#),
+    );
+}
+
+/// The model does not fetch the result of its first test. The second test must not get it.
+pub async fn edit_and_test(day: &mut Day) {
+    day.job("edit and test");
+    day.both("project", "edit", json!({ "text": "monday" }), "saved")
+        .await;
+    run_a_long_test(day).await;
+    day.both("project", "edit", json!({ "text": "tuesday" }), "saved")
+        .await;
+    let direct = day
+        .call_directly("project", "test", &json!({}), "tested: tuesday")
+        .await;
+    let through = day.call_through("project", "test", &json!({})).await;
+    if text(&through).contains(STILL_RUNNING) {
+        // On a busy machine, even this test is answered early.
+        let result = read_result(day, &through).await;
+        day.expect("the second test", &result, "tested: tuesday");
+    } else {
+        day.compare("the second test", &direct, &through);
+    }
+}
+
+pub async fn fetch_a_long_test(day: &mut Day) {
+    day.job("long test");
+    day.both("project", "edit", json!({ "text": "wednesday" }), "saved")
+        .await;
+    let early = run_a_long_test(day).await;
+    let result = read_result(day, &early).await;
+    day.expect("read_result", &result, "tested: wednesday");
+}
+
+/// Calls a test that ends after its early answer, and returns that answer.
+async fn run_a_long_test(day: &mut Day) -> Value {
+    fs::write(&day.paths.hold_test, "").expect("the file is written");
+    let early = day.call_through("project", "test", &json!({})).await;
+    day.expect("the early answer", &text(&early), STILL_RUNNING);
+    fs::remove_file(&day.paths.hold_test).expect("the file is removed");
+    wait_for_long_calls(day).await;
+    early
+}
+
+async fn wait_for_long_calls(day: &Day) {
+    eventually("the end of the long call", SETTLED_WITHIN, async || {
+        let running = day.cluster.nodes[0]
+            .cli(&["call", "list", "--running"])
+            .await
+            .ok();
+        (!running.contains("project")).then_some(())
+    })
+    .await;
+}
+
+/// Does what an early answer tells the model.
+async fn read_result(day: &mut Day, early: &Value) -> String {
+    wait_for_long_calls(day).await;
+    let early = text(early).replace('\\', "");
+    let after = early.split_once(r#"read_result with {"result":""#);
+    let id = after.and_then(|(_, rest)| rest.split_once('"'));
+    let (id, _) = id.unwrap_or_else(|| panic!("no ID for read_result in {early}"));
+    text(
+        &day.through
+            .call(ENTRY, "read_result", &json!({ "result": id }))
+            .await,
+    )
+}
+
+/// This agent connects by URL, as `troupe client add` has no option for a virtual server.
+pub async fn use_a_virtual_server(day: &mut Day) {
+    day.job("virtual server");
+    let add = [
+        "virtual", "add", "desk", "--server", "project", "--server", "travel",
+    ];
+    day.cluster.nodes[0].cli(&add).await.ok();
+    for node in &day.cluster.nodes {
+        eventually("the virtual server at each node", SETTLED_WITHIN, async || {
+            let listed = node.cli(&["virtual", "list"]).await.ok();
+            listed.contains("desk").then_some(())
+        })
+        .await;
+    }
+    let headers = json!({ "Authorization": format!("Bearer {}", day.key) });
+    let entries = json!({ "desk": { "url": format!("{}/mcp/virtual/desk", day.url), "headers": headers } });
+    let mut agent = Agent::start(day.client, &day.new_home(), &day.paths.work, &entries).await;
+    let joined = agent.latest.instructions.get("desk").cloned().unwrap_or_default();
+    for server in ["project", "travel"] {
+        let instructions = day.direct.latest.instructions[server].clone();
+        day.expect("the conversation", &joined, &instructions);
+    }
+    let arguments = json!({ "number": 7 });
+    let direct = day
+        .call_directly("travel", "section", &arguments, "Section 7")
+        .await;
+    day.compare(
+        "section",
+        &direct,
+        &agent.call("desk", "section", &arguments).await,
+    );
+    agent.finish().await;
+}
+
+/// The conversation goes on while each node is down, and after it is back.
+pub async fn work_during_a_rolling_restart(day: &mut Day) {
+    day.job("rolling restart");
+    for node in 0..day.cluster.nodes.len() {
+        day.cluster.nodes[node].stop(SETTLED_WITHIN).await;
+        go_on_working(day, &format!("node {node} down")).await;
+        day.cluster.nodes[node].start_again().await;
+        day.cluster.wait_settled().await;
+        go_on_working(day, &format!("node {node} back")).await;
+    }
+}
+
+async fn go_on_working(day: &mut Day, moment: &str) {
+    let plan = day.paths.work.join("plan.md");
+    day.both("cart3", "add", json!({ "item": moment }), "pen, ink")
+        .await;
+    day.both("files", "read_text_file", json!({ "path": plan }), "Meet Zoë")
+        .await;
+    day.both("memory", "search_nodes", json!({ "query": "tea" }), "Zoë")
+        .await;
+    day.both("project", "edit", json!({ "text": moment }), "saved")
+        .await;
+    day.both("travel", "section", json!({ "number": 1 }), "Section 1")
+        .await;
+}
+
+/// Some clients list the tools only once, so the first list after a restart must have them all.
+pub async fn begin_while_a_server_starts(day: &mut Day) {
+    day.job("slow start");
+    day.through.finish().await;
+    let stopping = day.cluster.nodes.iter_mut().map(|node| node.stop(SETTLED_WITHIN));
+    futures::future::join_all(stopping).await;
+    fs::write(&day.paths.hold_start, "").expect("the file is written");
+    let starting = day.cluster.nodes.iter_mut().map(|node| node.start_again());
+    futures::future::join_all(starting).await;
+    day.cluster.wait_settled().await;
+    day.connect_again().await;
+    day.compare_tools();
+    let joined = day
+        .through
+        .latest
+        .instructions
+        .get(ENTRY)
+        .cloned()
+        .unwrap_or_default();
+    let instructions = day.direct.latest.instructions["project"].clone();
+    day.expect("the conversation", &joined, &instructions);
+    fs::remove_file(&day.paths.hold_start).expect("the file is removed");
+    day.both("project", "edit", json!({ "text": "thursday" }), "saved")
+        .await;
+}

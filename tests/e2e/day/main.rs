@@ -1,0 +1,71 @@
+//! An ordinary day: real agents do jobs through three nodes behind a round-robin proxy, with default settings. What an agent sends to
+//! its model must be what it sends when it does the same job directly with the servers.
+//!
+//! To add a job, write a function in [`jobs`] and call it here. To add a server, list it in [`servers`].
+//!
+//! # Layout
+//! - [`agent`]: Claude Code, Codex or Gemini CLI, with a model whose calls the test dictates
+//! - [`servers`]: the servers, and how they are added
+//! - [`day`]: the cluster, one agent that uses it and one that does not, and their differences
+//! - [`jobs`]: what the agents do
+
+mod agent;
+mod day;
+mod jobs;
+mod servers;
+
+use troupe_tests::network::isolated;
+
+use agent::Client;
+use day::Day;
+
+async fn short_day(day: &mut Day) {
+    jobs::read_the_instructions(day).await;
+    jobs::work_with_files(day).await;
+    jobs::keep_notes(day).await;
+    jobs::look_things_up(day).await;
+    jobs::fill_the_carts(day).await;
+    jobs::answer_questions(day).await;
+    jobs::edit_and_test(day).await;
+    jobs::fetch_a_long_test(day).await;
+}
+
+async fn whole_day(client: Client) {
+    let Some(mut day) = Day::begin(client).await else {
+        return;
+    };
+    short_day(&mut day).await;
+    jobs::use_a_virtual_server(&mut day).await;
+    jobs::work_during_a_rolling_restart(&mut day).await;
+    jobs::begin_while_a_server_starts(&mut day).await;
+    day.end().await;
+}
+
+#[test]
+fn a_short_day_of_claude_code() {
+    isolated("a_short_day_of_claude_code", async {
+        let Some(mut day) = Day::begin(Client::ClaudeCode).await else {
+            return;
+        };
+        short_day(&mut day).await;
+        day.end().await;
+    });
+}
+
+#[test]
+#[ignore = "make test-day"]
+fn the_whole_day_of_claude_code() {
+    isolated("the_whole_day_of_claude_code", whole_day(Client::ClaudeCode));
+}
+
+#[test]
+#[ignore = "make test-day"]
+fn the_whole_day_of_codex() {
+    isolated("the_whole_day_of_codex", whole_day(Client::Codex));
+}
+
+#[test]
+#[ignore = "make test-day"]
+fn the_whole_day_of_gemini_cli() {
+    isolated("the_whole_day_of_gemini_cli", whole_day(Client::GeminiCli));
+}

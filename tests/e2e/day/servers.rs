@@ -1,0 +1,164 @@
+//! The servers of the day. Both agents share those at URLs; each gets its own processes of the commands.
+
+use std::path::{Path, PathBuf};
+use std::process::Stdio;
+
+use serde_json::{Value, json};
+use tokio::net::TcpStream;
+use tokio::process::{Child, Command};
+use troupe_tests::cluster::SETTLED_WITHIN;
+use troupe_tests::node::free_address;
+use troupe_tests::parts::{self, CommandLine};
+use troupe_tests::{Node, eventually};
+
+/// The places that servers and jobs share.
+pub struct Paths {
+    /// The agents' working directory, which the server `files` offers.
+    pub work: PathBuf,
+    /// While this file exists, the server `project` does not finish starting.
+    pub hold_start: PathBuf,
+    /// While this file exists, its tool `test` does not end.
+    pub hold_test: PathBuf,
+}
+
+enum Transport {
+    Command {
+        line: CommandLine,
+        /// A variable that names the file with the server's data.
+        file_variable: Option<&'static str>,
+    },
+    Url(String),
+}
+
+pub struct Server {
+    pub name: &'static str,
+    transport: Transport,
+    /// Options of `troupe server add`.
+    options: &'static [&'static str],
+}
+
+impl Server {
+    fn command(name: &'static str, line: CommandLine, options: &'static [&'static str]) -> Self {
+        let transport = Transport::Command {
+            line,
+            file_variable: None,
+        };
+        Self {
+            name,
+            transport,
+            options,
+        }
+    }
+
+    fn url(name: &'static str, port: u16, path: &str) -> Self {
+        Self {
+            name,
+            transport: Transport::Url(format!("http://127.0.0.1:{port}/{path}")),
+            options: &[],
+        }
+    }
+
+    /// Its entry in a client's configuration. It keeps its data in `folder`.
+    pub fn entry(&self, folder: &Path) -> Value {
+        match &self.transport {
+            Transport::Url(url) => json!({ "url": url }),
+            Transport::Command { line, file_variable } => {
+                let mut entry = json!({ "command": line[0], "args": line[1..] });
+                if let Some(variable) = file_variable {
+                    entry["env"] = json!({ *variable: folder.join(self.name) });
+                }
+                entry
+            }
+        }
+    }
+
+    /// Adds it to the cluster. It keeps its data in `folder`.
+    pub async fn add(&self, node: &Node, folder: &Path) {
+        let mut arguments = vec!["server", "add", self.name, "--require-online"];
+        arguments.extend(self.options);
+        let assignment;
+        match &self.transport {
+            Transport::Url(url) => arguments.extend(["--url", url]),
+            Transport::Command { line, file_variable } => {
+                if let Some(variable) = file_variable {
+                    assignment = format!("{variable}={}", folder.join(self.name).display());
+                    arguments.extend(["--env", &assignment]);
+                }
+                arguments.push("--");
+                arguments.extend(line.iter().map(String::as_str));
+            }
+        }
+        node.cli(&arguments).await.ok();
+    }
+}
+
+pub struct Servers {
+    pub all: Vec<Server>,
+    _processes: Vec<Child>,
+}
+
+impl Servers {
+    /// Starts those at URLs; `None` if a part is not set up.
+    pub async fn start(paths: &Paths) -> Option<Self> {
+        let mut listeners = Listeners::default();
+        let cart3 = listeners.start(parts::fastmcp(3, "day/cart.py")?);
+        let cart4 = listeners.start(parts::fastmcp(4, "day/cart.py")?);
+        let everything = listeners.start(parts::everything_http()?);
+        let handbooks = listeners.start(parts::script("day/handbooks")?);
+        let mut project = parts::python_server("day/project.py")?;
+        project.extend([&paths.hold_start, &paths.hold_test].map(|path| path.display().to_string()));
+        let memory = Server {
+            name: "memory",
+            transport: Transport::Command {
+                line: parts::memory()?,
+                file_variable: Some("MEMORY_FILE_PATH"),
+            },
+            options: &[],
+        };
+        let all = vec![
+            memory,
+            Server::command("files", parts::filesystem(&paths.work)?, &[]),
+            Server::command("project", project, &["--answer-within", "test=2s"]),
+            Server::command("shop", parts::fastmcp(4, "day/shop.py")?, &["--stateless"]),
+            Server::url("cart3", cart3, "mcp"),
+            Server::url("cart4", cart4, "mcp"),
+            Server::url("everything", everything, "mcp"),
+            Server::url("hiring", handbooks, "hiring"),
+            Server::url("legal", handbooks, "legal"),
+            Server::url("travel", handbooks, "travel"),
+        ];
+        for port in listeners.ports {
+            eventually(&format!("a server on port {port}"), SETTLED_WITHIN, async || {
+                TcpStream::connect(("127.0.0.1", port)).await.ok()
+            })
+            .await;
+        }
+        Some(Self {
+            all,
+            _processes: listeners.processes,
+        })
+    }
+}
+
+#[derive(Default)]
+struct Listeners {
+    processes: Vec<Child>,
+    ports: Vec<u16>,
+}
+
+impl Listeners {
+    /// Starts a server that listens on the port in its variable `PORT`, and returns that port.
+    fn start(&mut self, line: CommandLine) -> u16 {
+        let port = free_address().port();
+        let process = Command::new(&line[0])
+            .args(&line[1..])
+            .env("PORT", port.to_string())
+            .stdout(Stdio::null())
+            .kill_on_drop(true)
+            .spawn()
+            .expect("the server starts");
+        self.processes.push(process);
+        self.ports.push(port);
+        port
+    }
+}
