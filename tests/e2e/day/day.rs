@@ -42,7 +42,7 @@ impl Day {
         let paths = Paths {
             work: new_folder(folder.path(), "work"),
             hold_start: folder.path().join("hold-start"),
-            hold_test: folder.path().join("hold-test"),
+            hold_call: folder.path().join("hold-call"),
         };
         let starting = ClusterOptions::default().start_with_homes(3, folder.path());
         let (servers, cluster) = tokio::join!(Servers::start(&paths), starting);

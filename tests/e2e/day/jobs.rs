@@ -202,12 +202,33 @@ pub async fn fetch_a_long_test(day: &mut Day) {
     day.expect("read_result", &result, "tested: wednesday");
 }
 
+/// The server asks after the early answer, so the question must reach the repeated call.
+pub async fn answer_a_late_question(day: &mut Day) {
+    day.job("late question");
+    let outcome = match day.client {
+        Client::ClaudeCode => "deployed",
+        Client::Codex => "elicitation was cancel",
+        Client::GeminiCli => return,
+    };
+    day.call_directly("project", "deploy", &json!({}), outcome).await;
+    fs::write(&day.paths.hold_call, "").expect("the file is written");
+    let early = day.call_through("project", "deploy", &json!({})).await;
+    day.expect("the early answer", &text(&early), STILL_RUNNING);
+    fs::remove_file(&day.paths.hold_call).expect("the file is removed");
+    let result = eventually("the end of the long call", SETTLED_WITHIN, async || {
+        let result = text(&day.call_through("project", "deploy", &json!({})).await);
+        (!result.contains(STILL_RUNNING)).then_some(result)
+    })
+    .await;
+    day.expect("the repeated call", &result, outcome);
+}
+
 /// Calls a test that ends after its early answer, and returns that answer.
 async fn run_a_long_test(day: &mut Day) -> Value {
-    fs::write(&day.paths.hold_test, "").expect("the file is written");
+    fs::write(&day.paths.hold_call, "").expect("the file is written");
     let early = day.call_through("project", "test", &json!({})).await;
     day.expect("the early answer", &text(&early), STILL_RUNNING);
-    fs::remove_file(&day.paths.hold_test).expect("the file is removed");
+    fs::remove_file(&day.paths.hold_call).expect("the file is removed");
     wait_for_long_calls(day).await;
     early
 }
@@ -321,4 +342,27 @@ pub async fn begin_while_a_server_starts(day: &mut Day) {
     fs::remove_file(&day.paths.hold_start).expect("the file is removed");
     day.both("project", "edit", json!({ "text": "thursday" }), "saved")
         .await;
+}
+
+/// In the newer generation, a shared process learns each client's capabilities, and asks only as that generation allows.
+pub async fn choose_the_newer_generation(day: &mut Day) {
+    day.job("newer generation");
+    let set = ["server", "set", "project", "--generation", "modern"];
+    let printed = day.cluster.nodes[0].cli(&set).await;
+    if printed.code != Some(0) {
+        return day.differs(&printed.stderr);
+    }
+    for node in &day.cluster.nodes {
+        eventually("the new process", SETTLED_WITHIN, async || {
+            let server = node.wait_online("project").await;
+            (server["era"] == "modern").then_some(())
+        })
+        .await;
+    }
+    match day.client {
+        Client::ClaudeCode => day.both("project", "delete", json!({}), "deleted").await,
+        Client::Codex => day.both("project", "delete", json!({}), "cancel").await,
+        Client::GeminiCli => return day.both("project", "tidy", json!({}), "without asking").await,
+    }
+    day.both("project", "tidy", json!({}), "no back-channel").await;
 }

@@ -35,9 +35,11 @@ async fn whole_day(client: Client) {
         return;
     };
     short_day(&mut day).await;
+    jobs::answer_a_late_question(&mut day).await;
     jobs::use_a_virtual_server(&mut day).await;
     jobs::work_during_a_rolling_restart(&mut day).await;
     jobs::begin_while_a_server_starts(&mut day).await;
+    jobs::choose_the_newer_generation(&mut day).await;
     day.end().await;
 }
 

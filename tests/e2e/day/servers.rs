@@ -17,8 +17,8 @@ pub struct Paths {
     pub work: PathBuf,
     /// While this file exists, the server `project` does not finish starting.
     pub hold_start: PathBuf,
-    /// While this file exists, its tool `test` does not end.
-    pub hold_test: PathBuf,
+    /// While this file exists, its tools `test` and `deploy` wait.
+    pub hold_call: PathBuf,
 }
 
 enum Transport {
@@ -106,7 +106,7 @@ impl Servers {
         let everything = listeners.start(parts::everything_http()?);
         let handbooks = listeners.start(parts::script("day/handbooks")?);
         let mut project = parts::python_server("day/project.py")?;
-        project.extend([&paths.hold_start, &paths.hold_test].map(|path| path.display().to_string()));
+        project.extend([&paths.hold_start, &paths.hold_call].map(|path| path.display().to_string()));
         let memory = Server {
             name: "memory",
             transport: Transport::Command {
@@ -118,7 +118,11 @@ impl Servers {
         let all = vec![
             memory,
             Server::command("files", parts::filesystem(&paths.work)?, &[]),
-            Server::command("project", project, &["--answer-within", "test=2s"]),
+            Server::command(
+                "project",
+                project,
+                &["--answer-within", "test=2s", "--answer-within", "deploy=2s"],
+            ),
             Server::command("shop", parts::fastmcp(4, "day/shop.py")?, &["--stateless"]),
             Server::url("cart3", cart3, "mcp"),
             Server::url("cart4", cart4, "mcp"),

@@ -1,6 +1,6 @@
-"""A project on the official Python SDK 2.x, as a command. project.py HOLD_START HOLD_TEST
+"""A project on the official Python SDK 2.x, as a command. project.py HOLD_START HOLD_CALL
 
-The start and the tool `test` wait for as long as the files with these paths exist.
+The start and the tools `test` and `deploy` wait for as long as the files with these paths exist.
 """
 
 import asyncio
@@ -15,7 +15,7 @@ from pydantic import BaseModel
 
 POLL_SECONDS = 0.05
 HOLD_START = Path(sys.argv[1])
-HOLD_TEST = Path(sys.argv[2])
+HOLD_CALL = Path(sys.argv[2])
 
 server = MCPServer("project", instructions="Run the test after each edit.", log_level="CRITICAL")
 source = ""
@@ -27,6 +27,16 @@ class Confirmation(BaseModel):
 
 def confirm() -> Elicit[Confirmation]:
     return Elicit("Delete it?", Confirmation)
+
+
+async def released() -> None:
+    while HOLD_CALL.exists():
+        await asyncio.sleep(POLL_SECONDS)
+
+
+async def confirm_late() -> Elicit[Confirmation]:
+    await released()
+    return Elicit("Deploy it?", Confirmation)
 
 
 @server.tool()
@@ -41,8 +51,7 @@ def edit(text: str) -> str:
 async def test() -> str:
     """Tests the source text as it is when the test begins."""
     tested = source
-    while HOLD_TEST.exists():
-        await asyncio.sleep(POLL_SECONDS)
+    await released()
     return f"tested: {tested}"
 
 
@@ -50,6 +59,12 @@ async def test() -> str:
 def delete(answer: Annotated[Confirmation, Resolve(confirm)]) -> str:
     """Asks first, in the way that works in both generations of MCP."""
     return "deleted" if answer.sure else "kept"
+
+
+@server.tool()
+def deploy(answer: Annotated[Confirmation, Resolve(confirm_late)]) -> str:
+    """Asks in the same way, after a long preparation."""
+    return "deployed" if answer.sure else "kept"
 
 
 @server.tool()
