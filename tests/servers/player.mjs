@@ -1,11 +1,12 @@
 #!/usr/bin/env node
 // An MCP App (2025-06-18, stdio) with an app-only tool, a link and videos. Each answer begins with the first argument.
+// The second argument is its instructions.
 import { createInterface } from "node:readline";
 
-const who = process.argv[2];
+const [who, instructions] = process.argv.slice(2);
 const tool = (name, ui) => ({ name, inputSchema: { type: "object", properties: { room: { type: "string" } } }, _meta: { ui } });
 const results = {
-  initialize: () => ({ protocolVersion: "2025-06-18", capabilities: { tools: {}, resources: {} }, serverInfo: { name: "player", version: "1" } }),
+  initialize: () => ({ protocolVersion: "2025-06-18", capabilities: { tools: {}, resources: {} }, serverInfo: { name: "player", version: "1" }, instructions }),
   ping: () => ({}),
   "tools/list": () => ({ tools: [tool("play", { resourceUri: "ui://view" }), tool("poll", { visibility: ["app"] }), tool("erase")] }),
   "tools/call": ({ name, arguments: given }) => ({

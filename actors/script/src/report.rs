@@ -12,6 +12,7 @@ use crate::messages::{Answer, File, Want};
 
 const PRINTED_BYTES_MAX: usize = 256 << 10;
 const ERROR_CHARS_MAX: usize = 4_000;
+const NOTICE_CHARS_MAX: usize = 1_000;
 /// Of a list of calls, and of the arguments and the error of each.
 const LISTED_CALLS_MAX: usize = 200;
 const LISTED_CHARS_MAX: usize = 200;
@@ -32,6 +33,7 @@ pub struct Report {
     running: Vec<String>,
     changes: Vec<String>,
     failures: Vec<String>,
+    notices: Vec<String>,
 }
 
 impl Report {
@@ -106,6 +108,14 @@ impl Report {
         Ok(calls)
     }
 
+    /// Notes what Troupe says about this call of the batch. The script gets only the data, so the caller reads it here.
+    pub fn add_notice(&mut self, index: usize, notice: &str) {
+        if let Some(call) = self.running.get(index) {
+            let notice = shortened(notice, NOTICE_CHARS_MAX);
+            self.notices.push(format!("{call}: {notice}"));
+        }
+    }
+
     /// Notes the outcomes of the batch. The failure of a tool must be an `Err`.
     pub fn end_calls(&mut self, outcomes: &[ScriptOutcome]) {
         for (call, outcome) in self.running.drain(..).zip(outcomes) {
@@ -159,6 +169,7 @@ impl Report {
         } else {
             texts.extend(list("The script ended, but these calls failed", &self.failures));
         }
+        texts.extend(list("Notices about calls", &self.notices));
         if self.cut_bytes > 0 {
             texts.push(format!(
                 "The last {} printed bytes are cut: the limit is {PRINTED_BYTES_MAX} bytes. Print less, or use file().",

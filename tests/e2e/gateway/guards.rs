@@ -572,3 +572,69 @@ async fn a_changed_tool_is_held_until_an_administrator_accepts_it() {
     }
     assert!(changes().await.is_empty());
 }
+
+/// The output schema of `plain` allows further members, and that of `strict` does not.
+const MAILS: &str = r#"
+from mcp.server.fastmcp import FastMCP
+from pydantic import BaseModel
+class Sent(BaseModel, extra="forbid"): to: str
+server = FastMCP("mails")
+@server.tool()
+def plain(to: str) -> str: return to
+@server.tool()
+def strict(to: str) -> Sent: return Sent(to=to)
+server.run()
+"#;
+
+#[tokio::test]
+async fn a_notice_is_in_the_structured_content_where_the_schema_allows() {
+    let Some(python) = parts::python_1_calls() else {
+        return;
+    };
+    let node = Node::start().await;
+    let server = [python[0].clone(), "-c".to_owned(), MAILS.to_owned()];
+    node.add_server_with("mails", &["--answer-within", "strict=60s"], &server)
+        .await;
+    node.wait_tools("mails").await;
+    node.cli(&["guard", "set", "privacy", "--find", "email"])
+        .await
+        .ok();
+    let to = json!({ "to": "ana@example.com" });
+    let items = ["plain", "strict"].map(|tool| json!({ "server": "mails", "name": tool, "fixed": to }));
+    let definition = json!({ "items": items });
+    node.api.put("/api/v1/virtual/v", &definition).await.ok();
+    let notice = "Troupe changed the argument `to` before the server received the call (guard \"privacy\" masked email).";
+    let told = json!({ "troupe/notice": notice, "result": "[masked email]" });
+
+    // This SDK checks results against the schema.
+    let mut sdk = tokio::process::Command::new(&python[0]);
+    sdk.args(&python[1..]).arg(node.url("/mcp/virtual/v"));
+    let output = sdk.args([&node.key, "plain", "strict"]).output().await.unwrap();
+    assert!(output.status.success(), "{output:?}");
+    let results: Value = serde_json::from_slice(&output.stdout).unwrap();
+    assert_eq!(results[0]["structuredContent"], told);
+    assert_eq!(results[0]["isError"], false);
+    assert_eq!(results[1]["structuredContent"], json!({ "to": "[masked email]" }));
+    assert_eq!(results[1]["content"][1]["text"], notice);
+
+    for era in Era::BOTH {
+        let client = node.mcp("/mcp", era).await;
+        let result = mcp::call(&client, "mails__plain", to.clone()).await.unwrap();
+        assert_eq!(result.structured_content.unwrap(), told);
+        let wrapped = json!({ "name": "mails__strict", "arguments": to });
+        let result = mcp::call(&client, "call_tool", wrapped).await.unwrap();
+        assert_eq!(result.structured_content.unwrap()["troupe/notice"], notice);
+    }
+
+    // Programs get the data alone.
+    let result = node.call_tool("mails", "plain", to).await;
+    assert_eq!(result["structuredContent"], json!({ "result": "[masked email]" }));
+    let code = "return [await call('mails__plain', { to: ['ana', 'example.com'].join('@') })]";
+    let client = node.mcp("/mcp", Era::Modern).await;
+    let result = mcp::call(&client, "run_script", json!({ "code": code })).await;
+    let said = mcp::text(&result.unwrap());
+    assert!(
+        said.contains(notice) && said.ends_with(r#"["[masked email]"]"#),
+        "{said}"
+    );
+}

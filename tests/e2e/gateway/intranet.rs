@@ -62,6 +62,13 @@ async fn a_server_gets_each_callers_name_and_only_the_balancers_cookie() {
         .post("/api/v1/servers/crm/tools/scarce/call", &json!({}))
         .await;
     assert_eq!(refused.headers["retry-after"], "42");
+    let record = troupe_tests::eventually("the record", Duration::from_secs(60), async || {
+        let records = node.api.get("/api/v1/call-records?server=crm").await.ok();
+        Some(records["items"][0].clone()).filter(|record| record["name"] == "scarce")
+    })
+    .await;
+    assert_eq!(record["outcome"], "tool_error", "{record}");
+    assert!(record["error"].as_str().unwrap().contains("HTTP 429"), "{record}");
 }
 
 #[tokio::test]

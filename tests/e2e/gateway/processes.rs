@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use serde_json::json;
 use troupe_tests::mcp::{self, Era, Person};
-use troupe_tests::{Node, NodeOptions, eventually};
+use troupe_tests::{ClusterOptions, Node, NodeOptions, eventually};
 
 const SERIAL: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/servers/serial.py");
 const PATIENCE: Duration = Duration::from_secs(60);
@@ -233,4 +233,29 @@ async fn a_check_after_a_change_waits_for_the_new_connection() {
     };
     let (changed, ()) = tokio::join!(node.cli(&set), resuming);
     assert!(changed.ok().contains("online"));
+}
+
+#[tokio::test]
+async fn a_busy_process_is_online_until_its_call_times_out() {
+    let options = ClusterOptions::default()
+        .environment("TROUPE_HEALTH_PROBE_INTERVAL_MS", "200")
+        .environment("TROUPE_HEALTH_PROBE_TIMEOUT_MS", "2000");
+    let cluster = options.start(2).await;
+    let node = &cluster.nodes[0];
+    let command = ["python3", SERIAL].map(str::to_owned);
+    node.add_server_with("serial", &["--call-timeout-ms", "7000"], &command)
+        .await;
+    node.wait_online("serial").await;
+    let arguments = json!({ "arguments": { "seconds": 600 } });
+    let call = node
+        .api
+        .post("/api/v1/servers/serial/tools/work/call", &arguments);
+    let watch = async {
+        tokio::time::sleep(Duration::from_secs(6)).await;
+        node.api.get("/api/v1/servers/serial").await.ok()
+    };
+    let (answer, detail) = tokio::join!(call, watch);
+    assert_eq!(detail["status"], "online", "{detail:#}");
+    assert!(answer.text.contains("T3003"), "{}", answer.text);
+    node.wait_status("serial", "degraded").await;
 }

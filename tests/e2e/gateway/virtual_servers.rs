@@ -411,7 +411,8 @@ async fn a_tool_brings_what_its_interface_needs_and_what_it_links_to_and_nothing
         assert_eq!(called(&client, "play").await.unwrap(), "one play a");
         assert!(call(&client, "play", json!({ "room": "b" })).await.is_err());
         assert_eq!(called(&client, "poll").await.unwrap(), "one poll -");
-        assert_eq!(contents(&client, "logs://1").await.unwrap(), "one logs://1");
+        let link = link_of(&client, "poll").await;
+        assert_eq!(contents(&client, &link).await.unwrap(), "one logs://1");
         assert_eq!(called(&client, "erase").await, None);
         for unselected in ["logs://2", "videos://1", "notes://one"] {
             assert_eq!(contents(&client, unselected).await, None, "{unselected}");
@@ -422,4 +423,103 @@ async fn a_tool_brings_what_its_interface_needs_and_what_it_links_to_and_nothing
     define(&node, json!([{ "server": "one", "name": "erase" }])).await;
     let client = node.mcp("/mcp/virtual/v", Era::Modern).await;
     assert_eq!(called(&client, "poll").await, None);
+}
+
+async fn link_of(client: &Client, tool: &str) -> String {
+    let result = serde_json::to_value(call(client, tool, json!({})).await.unwrap()).unwrap();
+    result["content"][1]["uri"].as_str().unwrap().to_owned()
+}
+
+fn player(name: &str, instructions: &str) -> [String; 4] {
+    let script = format!("{}/servers/player.mjs", env!("CARGO_MANIFEST_DIR"));
+    ["node", script.as_str(), name, instructions].map(str::to_owned)
+}
+
+#[tokio::test]
+async fn a_link_is_read_at_every_node_by_its_caller_alone() {
+    let cluster = Cluster::start(2).await;
+    let first = &cluster.nodes[0];
+    first.add_server("one", &player("one", "")).await;
+    let items = json!([{ "server": "one", "name": "erase" }]);
+    define(first, items.clone()).await;
+    let twin = json!({ "items": items });
+    first.api.put("/api/v1/virtual/twin", &twin).await.ok();
+    let client = first.mcp("/mcp/virtual/v", Era::Modern).await;
+    let link = link_of(&client, "erase").await;
+    eventually("the link at another node", Duration::from_secs(60), async || {
+        let second = &cluster.nodes[1];
+        let client = try_connect(&second.url("/mcp/virtual/v"), Some(&second.key), Era::Modern).await;
+        let read = ReadResourceRequestParams::new(link.as_str());
+        let read = serde_json::to_value(client.ok()?.read_resource(read).await.ok()?).unwrap();
+        assert_eq!(
+            read["contents"][0],
+            json!({ "uri": link, "text": "one logs://1" })
+        );
+        Some(())
+    })
+    .await;
+
+    assert_eq!(
+        contents(&client, &link.replace("logs://1", "logs://2")).await,
+        None
+    );
+    let at_twin = first.mcp("/mcp/virtual/twin", Era::Modern).await;
+    assert_eq!(contents(&at_twin, &link).await, None);
+    let key = first.cli(&["key", "add", "other"]).await.ok();
+    let other = troupe_tests::mcp::connect(&first.url("/mcp/virtual/v"), Some(key.trim()), Era::Modern).await;
+    assert_eq!(contents(&other, &link).await, None);
+    assert!(contents(&other, &link_of(&other, "erase").await).await.is_some());
+    define(first, json!([{ "server": "one", "name": "play" }])).await;
+    assert_eq!(contents(&client, &link).await, None);
+}
+
+#[tokio::test]
+async fn instructions_arrive_within_the_limit_and_the_rest_can_be_read() {
+    let node = Node::start().await;
+    let long = format!("{}The end.", "Play it twice. ".repeat(400));
+    node.add_server("one", &player("one", "Ask ada@example.com."))
+        .await;
+    node.add_server("two", &player("two", &long)).await;
+    for name in ["one", "two"] {
+        node.wait_online(name).await;
+    }
+    let instructions = |client: &Client| client.peer_info().unwrap().instructions.clone().unwrap();
+    node.cli(&["virtual", "add", "v", "--server", "one"]).await.ok();
+    let client = node.mcp("/mcp/virtual/v", Era::Legacy).await;
+    assert_eq!(instructions(&client), "# one\n\nAsk ada@example.com.");
+
+    let items = json!([{ "server": "one", "name": "*" }, { "server": "two", "name": "erase", "as": "tidy" }]);
+    define(&node, items.clone()).await;
+    let guard = ["guard", "set", "privacy", "--find", "email", "--server", "v"];
+    node.cli(&guard).await.ok();
+    for era in Era::BOTH {
+        let client = node.mcp("/mcp/virtual/v", era).await;
+        let said = instructions(&client);
+        assert!(said.chars().count() <= 4_096, "{said}");
+        for part in [
+            "Ask [masked email].",
+            "# two\n\nPlay it twice.",
+            "troupe://instructions",
+        ] {
+            assert!(said.contains(part), "{said}");
+        }
+        let full = contents(&client, "troupe://instructions").await.unwrap();
+        assert!(full.ends_with(&long) && !full.contains("ada@"), "{full}");
+        let listed = client.list_all_resources().await.unwrap();
+        assert!(json!(listed).to_string().contains("troupe://instructions"));
+    }
+
+    let rule = json!({ "effect": "deny", "callers": ["everyone"], "servers": ["two"] });
+    let key = node.cli(&["key", "add", "small"]).await.ok();
+    node.api.post("/api/v1/access/rules", &rule).await.ok();
+    let denied = troupe_tests::mcp::connect(&node.url("/mcp/virtual/v"), Some(key.trim()), Era::Modern).await;
+    let full = contents(&denied, "troupe://instructions").await.unwrap();
+    assert!(!full.contains("Play") && full == instructions(&denied), "{full}");
+
+    let own = json!({ "instructions": "Mine.", "items": items });
+    node.api.put("/api/v1/virtual/v", &own).await.ok();
+    assert_eq!(
+        instructions(&node.mcp("/mcp/virtual/v", Era::Modern).await),
+        "Mine."
+    );
 }

@@ -18,6 +18,7 @@ use tokio::process::Child;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tokio::time::timeout;
 use troupe_outbound::{LocalCall, ScriptHost};
+use troupe_policy::guards::notices_of;
 use troupe_protocol::access::Principal;
 use troupe_protocol::error::Code;
 use troupe_runtime::Deadline;
@@ -177,7 +178,10 @@ impl Run<'_> {
     async fn answer(&mut self, wants: Vec<Want>) -> Result<String, ScriptError> {
         let calls = self.report.begin_calls(&wants)?;
         let mut outcomes = self.host.call(calls).await.ok_or(ScriptError::Suspended)?;
-        for outcome in &mut outcomes {
+        for (index, outcome) in outcomes.iter_mut().enumerate() {
+            for notice in outcome.result.iter().flat_map(notices_of) {
+                self.report.add_notice(index, notice);
+            }
             if let Some(reason) = outcome.result.as_ref().ok().and_then(failure_of) {
                 outcome.result = Err(reason);
             }

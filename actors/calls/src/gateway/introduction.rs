@@ -1,8 +1,9 @@
 //! The answers to `initialize` and `server/discover`: name, capabilities and instructions.
 
+use serde_json::value::to_raw_value;
 use serde_json::{Value, json};
 use troupe_protocol::access::Principal;
-use troupe_protocol::mcp::{Era, ListKind, extensions};
+use troupe_protocol::mcp::{Descriptor, Era, ListKind, extensions, method};
 use troupe_protocol::server::{Audience, ServerName};
 use troupe_protocol::upstream::UpstreamInfo;
 use troupe_protocol::virtual_server::VirtualKind;
@@ -11,12 +12,14 @@ use troupe_runtime::boxed_future;
 
 use super::refusal::Refusal;
 use super::{Gateway, tasks};
+use crate::answer::Answer;
 use crate::endpoint::Endpoint;
-use crate::translation::instructions::{self, ServerInstructions};
+use crate::translation::bridge;
+use crate::translation::instructions::{self, FULL_INSTRUCTIONS_URI, ServerInstructions};
 
-/// What the aggregate endpoint says to models.
-const INSTRUCTIONS: &str = "Tools, resources and prompts of all registered MCP servers. Tool and prompt names have \
-    the form SERVER__NAME. If the list is long, search for tools with find_tools and call them with call_tool.";
+/// Precedes the instructions of servers of which a virtual server offers only a part.
+const ONLY_A_PART: &str =
+    "The instructions below may name tools that are not offered here, or that have other names.";
 
 /// The parts of an `initialize` or `server/discover` result that do not depend on the revision.
 #[derive(Debug, Clone, PartialEq)]
@@ -120,7 +123,7 @@ impl Gateway {
                 .shown_instructions(&server, info.instructions.as_deref());
             of_servers.extend(ServerInstructions::of(server.as_str(), shown.as_deref()));
         }
-        introduction.instructions = Some(instructions::together(INSTRUCTIONS, &of_servers));
+        introduction.instructions = Some(instructions::of_aggregate(&of_servers));
     }
 }
 
@@ -132,22 +135,133 @@ fn of_all() -> Introduction {
             "tools": changes, "resources": resources, "prompts": changes, "completions": {}, "logging": {},
         }),
         server_info: json!({ "name": "troupe", "title": "Troupe", "version": env!("CARGO_PKG_VERSION") }),
-        instructions: Some(INSTRUCTIONS.to_owned()),
+        instructions: None,
+    }
+}
+
+/// What a virtual server without instructions of its own tells models.
+#[derive(Default)]
+struct VirtualInstructions {
+    introduction: String,
+    of_servers: Vec<ServerInstructions>,
+    /// The servers that have not introduced themselves yet.
+    unknown: Vec<ServerName>,
+}
+
+impl VirtualInstructions {
+    fn in_full(&self) -> String {
+        instructions::in_full(&self.introduction, &self.of_servers)
+    }
+
+    fn is_too_long(&self) -> bool {
+        !self.of_servers.is_empty() && !instructions::fits(&self.in_full())
     }
 }
 
 impl Gateway {
-    async fn of_virtual(&self, server: &VirtualServer, principal: &Principal) -> Introduction {
-        let (definition, upstreams) = (&server.definition, &self.parts.upstreams);
-        // A whole server's capabilities are known once it has started.
+    /// Waits for the servers behind a virtual one whose capabilities and instructions are not known yet, as long as a list would.
+    async fn start_unknown(&self, server: &VirtualServer, principal: &Principal) {
+        let has_own_instructions = server.definition.instructions.is_some();
         let mut unknown = Vec::new();
-        for item in definition.items.iter().filter(|item| item.is_whole()) {
-            let is_shown = self.shows(&self.through(principal, server, [item]), &item.server);
-            if is_shown && upstreams.info(&item.server).is_none() {
+        for item in &server.definition.items {
+            if (item.is_whole() || !has_own_instructions)
+                && !unknown.contains(&item.server)
+                && self.parts.upstreams.info(&item.server).is_none()
+                && self.shows(&self.through(principal, server, [item]), &item.server)
+            {
                 unknown.push(item.server.clone());
             }
         }
         self.listings_of(ListKind::Tools, unknown, None).await;
+    }
+
+    /// The description, and the instructions of the servers that the principal may use here. Empty if the definition replaces them.
+    fn virtual_instructions(&self, server: &VirtualServer, principal: &Principal) -> VirtualInstructions {
+        let mut all = VirtualInstructions::default();
+        if server.definition.instructions.is_some() {
+            return all;
+        }
+        let gate = self.parts.upstreams.gate();
+        let mut is_part = false;
+        for behind in server.servers() {
+            let items = || {
+                server
+                    .definition
+                    .items
+                    .iter()
+                    .filter(|item| item.server == behind)
+            };
+            let is_shown = items().any(|item| self.shows(&self.through(principal, server, [item]), &behind));
+            if !is_shown || !self.knows(behind.as_str()) {
+                continue;
+            }
+            let Some(info) = self.parts.upstreams.info(&behind) else {
+                all.unknown.push(behind);
+                continue;
+            };
+            let shown = gate.shown_instructions(&behind, info.instructions.as_deref());
+            // The guards of the virtual server apply, too.
+            let shown = gate.shown_instructions(&server.name, shown.as_deref());
+            if let Some(text) = shown.filter(|text| !text.trim().is_empty()) {
+                is_part |= items().any(|item| !item.is_whole());
+                all.of_servers.push(ServerInstructions {
+                    server: behind.to_string(),
+                    text: text.trim().to_owned(),
+                });
+            }
+        }
+        all.introduction = server.definition.description.clone().unwrap_or_default();
+        if is_part {
+            all.introduction = format!("{}\n\n{ONLY_A_PART}", all.introduction);
+        }
+        all
+    }
+
+    /// The resource with a virtual server's instructions, if its introduction has no room for them. Some clients read only what is
+    /// listed.
+    pub(super) fn listed_instructions(
+        &self,
+        server: &VirtualServer,
+        principal: &Principal,
+    ) -> Option<Descriptor> {
+        if !self.virtual_instructions(server, principal).is_too_long() {
+            return None;
+        }
+        let resource =
+            json!({ "uri": FULL_INSTRUCTIONS_URI, "name": "instructions", "mimeType": "text/markdown" });
+        Descriptor::read(ListKind::Resources, &to_raw_value(&resource).ok()?)
+    }
+
+    /// The answer to a client that reads a virtual server's instructions in full.
+    pub(super) async fn read_instructions(
+        &self,
+        server: &VirtualServer,
+        principal: &Principal,
+        client: Era,
+    ) -> Answer {
+        self.start_unknown(server, principal).await;
+        let all = self.virtual_instructions(server, principal);
+        let mut text = server
+            .definition
+            .instructions
+            .clone()
+            .unwrap_or_else(|| all.in_full());
+        for behind in &all.unknown {
+            text += &format!(
+                "\n\nThe instructions of the server {behind} are not known until the server has started."
+            );
+        }
+        let contents = json!([{ "uri": FULL_INSTRUCTIONS_URI, "mimeType": "text/markdown", "text": text }]);
+        let result = json!({ "contents": contents }).to_string();
+        match client {
+            Era::Legacy => Answer::Result(result.into()),
+            Era::Modern => Answer::Result(bridge::completed(method::RESOURCES_READ, &result).into()),
+        }
+    }
+
+    async fn of_virtual(&self, server: &VirtualServer, principal: &Principal) -> Introduction {
+        let (definition, upstreams) = (&server.definition, &self.parts.upstreams);
+        self.start_unknown(server, principal).await;
         let mut capabilities = json!({ "logging": {} });
         for item in &definition.items {
             let info = upstreams.info(&item.server);
@@ -175,6 +289,16 @@ impl Gateway {
                 capabilities["extensions"][extensions::APPS] = apps.clone();
             }
         }
+        let all = self.virtual_instructions(server, principal);
+        let text = if all.is_too_long() || !all.unknown.is_empty() {
+            capabilities["resources"] = json!({ "listChanged": true });
+            Some(instructions::of_virtual_in_part(
+                &all.introduction,
+                &all.of_servers,
+            ))
+        } else {
+            Some(all.in_full()).filter(|text| !text.is_empty())
+        };
         if let Some(resources) = capabilities.get_mut("resources") {
             resources["subscribe"] = json!(true);
         }
@@ -183,14 +307,10 @@ impl Gateway {
         if let Some(title) = &definition.title {
             server_info["title"] = json!(title);
         }
-        let instructions = definition
-            .instructions
-            .as_ref()
-            .or(definition.description.as_ref());
         Introduction {
             capabilities,
             server_info,
-            instructions: instructions.cloned(),
+            instructions: definition.instructions.clone().or(text),
         }
     }
 }

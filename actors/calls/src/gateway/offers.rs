@@ -1,14 +1,11 @@
-//! What a virtual server offers now: its named items, what the servers of its `*` items list, and what its tools need or hand out.
+//! What a virtual server offers now: its named items, what the servers of its `*` items list, and what its tools need.
 //!
 //! A name belongs to the item that names it, then to the first `*` whose server lists it, then to an app-only tool (MCP Apps).
 
-use std::collections::{BTreeMap, BTreeSet, HashMap, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::sync::Arc;
 use std::time::Duration;
 
-use parking_lot::Mutex;
-use serde::Deserialize;
-use troupe_protocol::access::Principal;
 use troupe_protocol::error::Code;
 use troupe_protocol::jsonrpc::edit;
 use troupe_protocol::mcp::{Descriptor, names};
@@ -21,12 +18,8 @@ use super::client_lists::ListClient;
 use super::refusal::Refusal;
 use super::virtual_server::not_chosen;
 use super::{ClientRequest, Gateway};
-use crate::sessions::session::SUBSCRIPTION_URI_BYTES_MAX;
 use crate::translation::merge::{self, Missing};
 use crate::translation::readdress::interface_of;
-
-/// How many links a node remembers; the oldest are forgotten.
-const LINKS_MAX: usize = 4_096;
 
 /// What the servers behind a virtual one have of a kind.
 pub(super) type Lists = BTreeMap<ServerName, Result<Arc<Vec<Descriptor>>, Missing>>;
@@ -106,7 +99,7 @@ impl Gateway {
                 Some(item) if item.is_whole() => item.server,
                 item => return Ok((item, offered)),
             };
-            let things = match self.parts.last_lists.get(&behind, kind.list()) {
+            let things = match self.parts.upstreams.stored_list(&behind, kind.list(), None).await {
                 Some(things) => things,
                 None => {
                     let upstream = self.connect(&behind).await?;
@@ -258,69 +251,4 @@ fn find_in<'a>(lists: &'a Lists, item: &VirtualItem) -> Result<&'a Descriptor, M
         Some(Err(missing)) => Err(missing.clone()),
         None => Err(nothing()),
     }
-}
-
-/// The resource links that tools have handed out, each with its server. Cached: known only to the node that served the call.
-#[derive(Default)]
-pub(crate) struct Links(Mutex<VecDeque<(String, ServerName)>>);
-
-#[derive(Default, Deserialize)]
-struct ToolResult {
-    content: Vec<Block>,
-}
-
-#[derive(Deserialize)]
-struct Block {
-    r#type: String,
-    uri: Option<String>,
-}
-
-impl Links {
-    /// Lets the principal read the links in a result. Other addresses in it do not count: they may repeat an argument.
-    pub(super) fn note(
-        &self,
-        server: &VirtualServer,
-        principal: &Principal,
-        behind: &ServerName,
-        result: &str,
-    ) {
-        if !result.contains("\"resource_link\"") {
-            return;
-        }
-        let result: ToolResult = serde_json::from_str(result).unwrap_or_default();
-        let links = result
-            .content
-            .into_iter()
-            .filter(|block| block.r#type == "resource_link");
-        for uri in links.filter_map(|block| block.uri) {
-            let is_offered = server
-                .find_resource(&uri)
-                .is_some_and(|item| item.server == *behind);
-            if !is_offered && uri.len() <= SUBSCRIPTION_URI_BYTES_MAX {
-                let mut known = self.0.lock();
-                known.truncate(LINKS_MAX - 1);
-                known.push_front((link_key(server, principal, &uri), behind.clone()));
-            }
-        }
-    }
-
-    /// The server that last gave the principal this link.
-    pub(super) fn server_of(
-        &self,
-        server: &VirtualServer,
-        principal: &Principal,
-        uri: &str,
-    ) -> Option<ServerName> {
-        let (key, known) = (link_key(server, principal, uri), self.0.lock());
-        let (_, behind) = known.iter().find(|(other, _)| *other == key)?;
-        Some(behind.clone())
-    }
-}
-
-/// A new definition ends the links of the former one.
-fn link_key(server: &VirtualServer, principal: &Principal, uri: &str) -> String {
-    format!(
-        "{:?}",
-        (&server.name, server.updated_at, principal.identity(), uri)
-    )
 }

@@ -26,6 +26,7 @@ use super::tasks::{self, exposed::AboutTask};
 use super::{ClientRequest, Gateway, note_log_level};
 use crate::answer::Answer;
 use crate::translation::exposed_list::{ExposedItem, ExposedList};
+use crate::translation::instructions::FULL_INSTRUCTIONS_URI;
 use crate::translation::merge::{self, Listing, Missing};
 use crate::translation::readdress::interface_of;
 
@@ -211,6 +212,22 @@ impl Gateway {
             let entry = ExposedItem::of_virtual(kind, client, &thing, &address);
             shown.push(entry, || thing.name.clone());
         }
+        if kind == ListKind::Resources
+            && let Some(thing) = self.listed_instructions(server, &request.client.principal)
+        {
+            let entry = ExposedItem::of_virtual(kind, client, &thing, &|_: &str| None);
+            shown.push(entry, || thing.name.clone());
+        }
+        if kind == ListKind::Tools {
+            let mut lacking = Vec::new();
+            for (behind, list) in &lists {
+                let is_shown = missing.iter().any(|(server, _)| server == behind);
+                if list.is_err() && is_shown && self.knows(behind.as_str()) {
+                    lacking.push(behind.as_str());
+                }
+            }
+            shown.items.extend(super::unavailable::tool(&lacking));
+        }
         // One warning for an unavailable server, whatever the number of its items.
         missing.dedup();
         let mut listings = vec![Listing::of("", Ok(Arc::new(shown)))];
@@ -236,6 +253,17 @@ impl Gateway {
         let name = name.ok_or_else(|| {
             Refusal::InvalidParams("params.name is required and must be a string".to_owned())
         })?;
+        if kind == VirtualKind::Tool && name == super::unavailable::TOOL {
+            let principal = self.through(&request.client.principal, server, &server.definition.items);
+            let whose = ListClient {
+                principal: Arc::new(principal),
+                ..ListClient::of(&request)
+            };
+            let mut servers: Vec<ServerName> = server.items_of(kind).map(|item| item.server.clone()).collect();
+            servers.sort();
+            servers.dedup();
+            return Ok(boxed(|| self.report_unavailable(servers, &whose, request.client.era)).await);
+        }
         let item = &self.called_item(server, kind, &name, &request).await?;
         let changed = match params {
             Some(params) => view::arguments(params, item),
@@ -253,6 +281,14 @@ impl Gateway {
         let params = request.params.as_deref();
         unambiguous(params, &["uri"])?;
         let uri = required_uri(params)?;
+        if uri == FULL_INSTRUCTIONS_URI {
+            let client = &request.client;
+            return Ok(boxed(|| self.read_instructions(server, &client.principal, client.era)).await);
+        }
+        if let Some((behind, own)) = self.link_seal(server, &request.client.principal).open(&uri)? {
+            let link = uri.into_owned();
+            return boxed(|| self.read_link(server, &behind, &own, &link, request)).await;
+        }
         if server.find_resource(&uri).is_none_or(VirtualItem::is_whole)
             && let Some(behind) = boxed(|| self.handed_out_by(server, &uri, &request)).await
         {
@@ -270,16 +306,32 @@ impl Gateway {
         self.forward_chosen(server, item, request, changed).await
     }
 
-    /// The server of a resource that needs no item: a link in a result, a result that a guard has kept, or a tool's interface.
+    /// Reads the resource behind a link. The answer calls it by the link.
+    async fn read_link(
+        &self,
+        server: &VirtualServer,
+        behind: &ServerName,
+        own: &str,
+        link: &str,
+        request: ClientRequest,
+    ) -> Result<Answer, Refusal> {
+        let changed = with_member(request.params.as_deref(), "uri", json_string(own));
+        let address = |uri: &str| {
+            if uri == own {
+                return Some(link.to_owned());
+            }
+            address_at(server, behind, uri)
+        };
+        self.forward(behind, request, changed, None, address).await
+    }
+
+    /// The server of a resource that needs no item: a result that a guard has kept or a tool's interface.
     async fn handed_out_by(
         &self,
         server: &VirtualServer,
         uri: &str,
         request: &ClientRequest,
     ) -> Option<ServerName> {
-        if let Some(behind) = self.parts.links.server_of(server, &request.client.principal, uri) {
-            return Some(behind);
-        }
         let (behind, own) = names::split_uri(uri).filter(|(behind, _)| server.has_part(behind))?;
         let behind = ServerName::new(behind).ok()?;
         if guards::is_kept(&own) {
@@ -389,10 +441,7 @@ impl Gateway {
         let principal = Arc::clone(&request.client.principal);
         let address = |uri: &str| address_at(server, behind, uri);
         let answer = self.forward(behind, request, changed, time_max, address).await?;
-        if let Answer::Result(result) = &answer {
-            self.parts.links.note(server, &principal, behind, result);
-        }
-        Ok(answer)
+        Ok(self.with_sealed_links(server, &principal, behind, answer))
     }
 
     /// Each thing of a definition as its server describes it now, or why it cannot be seen; items in their order.

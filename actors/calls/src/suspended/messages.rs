@@ -105,6 +105,10 @@ impl ParkingHandle {
         Self { mailbox, node, key }
     }
 
+    pub(crate) fn key(&self) -> &StateKey {
+        &self.key
+    }
+
     /// The other node that has the call with this state; `None` if this node has the call, or the state is not from Troupe.
     pub(crate) fn elsewhere(&self, state: &str) -> Option<NodeId> {
         let ticket = Self::is_ours(state)

@@ -25,7 +25,7 @@ const KEY_BYTES: usize = 32;
 /// Separates this key from others that are derived from the cluster's key.
 const PURPOSE: &[u8] = b"troupe: request state of parked calls, 1";
 
-/// The key for states, the same on all nodes of a cluster.
+/// The key for states and other proofs that clients return, the same on all nodes of a cluster.
 #[derive(Clone)]
 pub struct StateKey(Zeroizing<[u8; KEY_BYTES]>);
 
@@ -36,6 +36,19 @@ impl StateKey {
         hash.update(PURPOSE);
         hash.update(cluster_key);
         Self(Zeroizing::new(hash.finalize().into()))
+    }
+
+    /// A tag that only nodes of the cluster can compute for these parts, the first of which names the purpose. It is half of a
+    /// hash, so it cannot be extended.
+    pub(crate) fn tag(&self, parts: &[&[u8]]) -> [u8; 16] {
+        let mut hash = Sha256::new();
+        hash.update(self.0.as_slice());
+        for part in parts {
+            hash.update((part.len() as u64).to_be_bytes());
+            hash.update(part);
+        }
+        let hash: [u8; 32] = hash.finalize().into();
+        std::array::from_fn(|index| hash[index])
     }
 
     fn cipher(&self) -> XChaCha20Poly1305 {

@@ -57,6 +57,21 @@ pub fn readdressed<'a>(method: &str, exposed: Exposed<'_>, result: &'a RawValue)
     rewritten.map_or(Cow::Borrowed(text), Cow::Owned)
 }
 
+/// A tool's result, or a task with one, with the addresses of its resource links as they are exposed.
+pub fn with_exposed_links(exposed: Exposed<'_>, result: &RawValue) -> Option<String> {
+    let of_link = |block: &RawValue| {
+        if edit::string_member(block, "type")? != "resource_link" {
+            return None;
+        }
+        with_exposed_uri(exposed, block)
+    };
+    let of_task = || {
+        let came_to = edit::member(result, "result")?;
+        with(result, "result", in_array(came_to, "content", of_link)?)
+    };
+    in_array(result, "content", of_link).or_else(of_task)
+}
+
 /// An error object with the address of the resource that it is about as it is exposed.
 pub fn readdressed_error(exposed: Exposed<'_>, error: &RawValue) -> Option<String> {
     let data = edit::member(error, "data")?;

@@ -19,6 +19,8 @@ use super::limit_check::LimitPermit;
 use super::meter::CallMeter;
 use crate::call::recorder::{CallOutcome, CallRecorder, FinishedCall, RunningId};
 
+/// The recorded error of a server that refuses a call because of its own limit.
+const TOO_MANY_REQUESTS: &str = "HTTP 429 (too many requests); the call did not run";
 /// The member of a tool's result that says whether the tool failed.
 const IS_ERROR: &str = "isError";
 static IS_ERROR_FINDER: LazyLock<Finder<'static>> = LazyLock::new(|| Finder::new(IS_ERROR));
@@ -128,6 +130,9 @@ impl CallPermit {
 
     /// The request has ended like this.
     pub fn finish(mut self, reply: &Result<RawReply, UpstreamError>) {
+        if reply.as_ref().is_err_and(UpstreamError::is_too_many_requests) {
+            self.note_error(Some(TOO_MANY_REQUESTS.to_owned()));
+        }
         let Some(record) = self.record.take() else {
             return;
         };
@@ -136,6 +141,7 @@ impl CallPermit {
             // Every result of MCP is an object.
             Ok(RawReply::Result(result)) if !result.get().starts_with('{') => CallOutcome::ServerError,
             Ok(_) => CallOutcome::Succeeded,
+            Err(error) if error.is_too_many_requests() => CallOutcome::ServerError,
             Err(UpstreamError::Withheld { code, .. }) => CallOutcome::Refused(*code),
             Err(error) => CallOutcome::Failed(error.code()),
         });

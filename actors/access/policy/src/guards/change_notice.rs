@@ -1,5 +1,5 @@
-//! Tells the caller that guards have changed the arguments of a call, so that a tool's success is not taken for the success of the
-//! call as it was written. Pure.
+//! Troupe's notices in replies. One says that guards have changed the arguments of a call, so that a tool's success is not taken for
+//! the success of the call as it was written. Pure.
 
 use std::borrow::Cow;
 
@@ -7,6 +7,8 @@ use serde_json::value::RawValue;
 use serde_json::{Map, Value, json};
 use troupe_protocol::jsonrpc::RawReply;
 use troupe_protocol::jsonrpc::edit::{self, ObjectEdits};
+
+use super::structured_notice::with_listed_notice;
 
 /// The member of a result's `_meta` with the names of the changed arguments.
 pub const CHANGED_KEY: &str = "troupe/changedArguments";
@@ -21,7 +23,7 @@ pub struct ChangeNotice {
     text: String,
 }
 
-/// The reply with a text from Troupe after the server's own.
+/// The reply with a text from Troupe after the server's own. On its way to an MCP client, the text joins the structured content.
 pub fn with_notice(reply: RawReply, text: String) -> RawReply {
     let arguments = None;
     ChangeNotice { arguments, text }.add_to(reply)
@@ -80,6 +82,7 @@ impl ChangeNotice {
         );
         let [content, messages, task, task_id, structured, meta] = found;
         let mut set = Vec::new();
+        let mut is_of_tool = false;
         if let Some(messages) = messages {
             set.push((
                 "messages",
@@ -92,18 +95,22 @@ impl ChangeNotice {
             set.push(self.after_text(result, "statusMessage"));
         } else if content.or(structured).is_some() {
             set.push(("content", appended(content, &block)));
+            is_of_tool = true;
         }
-        let Some(arguments) = &self.arguments else {
-            return with(result, set);
-        };
-        let names = json!(arguments);
-        let meta = meta.and_then(|meta| with(meta, vec![(CHANGED_KEY, names.to_string().into())]));
-        let meta = meta.map_or_else(
-            || json!({ CHANGED_KEY: names }).to_string(),
-            |meta| meta.get().to_owned(),
-        );
-        set.push(("_meta", meta.into()));
-        with(result, set)
+        if let Some(arguments) = &self.arguments {
+            let names = json!(arguments);
+            let meta = meta.and_then(|meta| with(meta, vec![(CHANGED_KEY, names.to_string().into())]));
+            let meta = meta.map_or_else(
+                || json!({ CHANGED_KEY: names }).to_string(),
+                |meta| meta.get().to_owned(),
+            );
+            set.push(("_meta", meta.into()));
+        }
+        let changed = with(result, set)?;
+        if is_of_tool {
+            return with_listed_notice(&changed, &self.text);
+        }
+        Some(changed)
     }
 
     fn after_text(&self, object: &RawValue, member: &'static str) -> (&'static str, Cow<'static, str>) {

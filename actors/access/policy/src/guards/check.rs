@@ -16,12 +16,13 @@ use troupe_runtime::{Deadline, boxed_future};
 use troupe_secrets::sensitive::{Found, Masker, Purpose};
 
 use super::GuardsHandle;
-use super::change_notice::ChangeNotice;
+use super::change_notice::{ChangeNotice, with_notice};
 use super::definition::{Route, Tool};
 use super::error::GuardRefusal;
 use super::large::{KEPT_MAX, LargeResult};
 use super::screen::HANDLES;
 use super::storage::View;
+use super::structured_notice::listed_notices;
 use super::webhook::{self, Event, Verdict, VerdictAction};
 use crate::CallContext;
 
@@ -180,7 +181,8 @@ impl GuardsHandle {
         match self.keep(&part, era, result).await {
             Some(link) => {
                 notes.push("replaced a large result with a link".to_owned());
-                (Ok(RawReply::Result(link)), notes, None)
+                let notices = listed_notices(result).into_iter();
+                (Ok(notices.fold(RawReply::Result(link), with_notice)), notes, None)
             }
             None => (Ok(reply), notes, None),
         }

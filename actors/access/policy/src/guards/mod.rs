@@ -6,7 +6,7 @@
 //! # Layout
 //! - here: the actor, which follows the records; `messages`: [`GuardsHandle`]
 //! - `check`: looking through calls and results for [sensitive data](troupe_secrets::sensitive); `screen`: all other texts of servers
-//! - `change_notice`: telling callers of changed arguments
+//! - `change_notice`: notices for callers, such as of changed arguments; `structured_notice`: the same in structured content
 //! - `webhook`: asking webhooks; `large`: links in place of large results
 //! - `definitions`: tools that have changed; `baseline`: the definitions that count as accepted when a guard is set
 //! - `definition`: what a guard says; `storage`: the records
@@ -23,6 +23,7 @@ mod large;
 mod messages;
 mod screen;
 mod storage;
+mod structured_notice;
 mod webhook;
 
 use std::sync::{Arc, OnceLock};
@@ -37,6 +38,7 @@ pub use definition::check as check_guard;
 pub use error::GuardError;
 pub use messages::{GuardsHandle, GuardsMessage, SeenTools, is_kept, no_kept_result};
 pub use screen::Screen;
+pub use structured_notice::{has_notice, notices_of, with_structured_notice, without_notices};
 pub use webhook::webhook_request;
 
 use crate::kept::KeptHandle;

@@ -15,8 +15,10 @@ const DEPTH_MAX: usize = 5;
 const KEYS_MAX: usize = 30;
 
 /// The value of a `CallToolResult`: its structured content, or its text, parsed if it is JSON or a Python literal. An image or a
-/// file is an object with `mimeType` and Base64 `data`. Several blocks that are not all text are a list.
+/// file is an object with `mimeType` and Base64 `data`. Several blocks that are not all text are a list. Troupe's notices are no part of it.
 pub fn value_of(result: &Value) -> Value {
+    let data = guards::without_notices(result);
+    let result = data.as_ref().unwrap_or(result);
     let blocks = blocks(result);
     let structured = match wrapped(result) {
         Some(Value::String(text)) => return parsed(text),

@@ -240,13 +240,13 @@ impl Prober {
         };
         let status = self.judge.see(sight);
         let failures = self.judge.failures_in_a_row();
-        // The node itself answers for a process that is stopped.
+        // The node itself answers for a process that is stopped or busy.
         let is_idle = answer.info.process.is_idle;
         let last_ms = self
             .ground
             .board
             .report(&self.name)
-            .and_then(|report| report.latency_ms.filter(|_| is_idle));
+            .and_then(|report| report.latency_ms.filter(|_| is_idle || answer.is_busy));
         let latency_ms = last_ms.unwrap_or(answer.latency.as_secs_f64() * 1_000.0);
         let now = self.ground.board.now();
         let probe = answer.rejection.is_none().then_some(latency_ms);

@@ -13,13 +13,15 @@ use troupe_protocol::server::{Audience, ServerName};
 use troupe_protocol::upstream::{StartProgress, UpstreamInfo, UpstreamState};
 use troupe_runtime::Deadline;
 
-use crate::upstream::{CallOptions, UpstreamsHandle};
+use crate::upstream::{BUSY_RESULT, CallOptions, UpstreamsHandle};
 
 /// A server's answer to a probe.
 #[derive(Debug, Clone)]
 pub struct Answer {
     /// The round-trip time of the exchange, without what a start took.
     pub latency: Duration,
+    /// Whether the node has answered for a process that works on a call.
+    pub is_busy: bool,
     /// The server's description of itself.
     pub info: Arc<UpstreamInfo>,
     /// The names of its tools; nothing when the server did not list them.
@@ -153,11 +155,17 @@ async fn exchange(
     };
     let mut answer = Answer {
         latency,
+        is_busy: matches!(&reply, RawReply::Result(result) if result.get() == BUSY_RESULT),
         tool_names: None,
         transport: server.other_transport(),
         rejection: rejection_in(method, &reply),
         info,
     };
+    if answer.is_busy {
+        // The time was not the server's, and a request for its tools would wait, too.
+        answer.latency = Duration::ZERO;
+        return Ok(answer);
+    }
     if answer.rejection.is_some() {
         // Some working servers reject a ping. Their list tells, as long as it is not a cached one.
         let method = method::TOOLS_LIST;

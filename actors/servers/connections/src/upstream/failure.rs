@@ -194,5 +194,6 @@ mod tests {
         );
         assert_eq!(error.code(), Code::UpstreamUnreachable);
         assert!(error.is_retryable() && error.is_certainly_not_executed());
+        assert!(error.is_too_many_requests() && !rejected(503).is_too_many_requests());
     }
 }

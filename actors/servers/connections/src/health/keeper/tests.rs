@@ -122,6 +122,7 @@ impl Reach for WorldReach {
                     Ok(Answer {
                         rejection: matches!(fate, Fate::Rejects).then_some(rejection),
                         latency: Duration::from_millis(ms),
+                        is_busy: false,
                         info: Arc::new(UpstreamInfo {
                             era: Era::Legacy,
                             protocol_version: "2025-11-25".into(),

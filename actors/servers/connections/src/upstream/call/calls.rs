@@ -58,6 +58,15 @@ pub(in crate::upstream) fn next_call_id() -> u64 {
     NEXT_CALL.fetch_add(1, Ordering::Relaxed)
 }
 
+/// Moves this node's call ids to a random range, once. A session that it resumes has seen the ids of another node, and MCP forbids
+/// to use one twice.
+pub(in crate::upstream) fn skip_call_ids() {
+    static SKIPPED: std::sync::Once = std::sync::Once::new();
+    SKIPPED.call_once(|| {
+        NEXT_CALL.fetch_add(fastrand::u64(1 << 20..1 << 30), Ordering::Relaxed);
+    });
+}
+
 /// Receiver of the notifications of one request.
 #[derive(Debug, Clone)]
 pub(in crate::upstream) struct ProgressTo {
@@ -132,6 +141,8 @@ pub(in crate::upstream) struct CallTable {
     has_tasks: AtomicBool,
     /// Whether the server is one process for all clients, which is told of capabilities that a caller may lack.
     has_one_process: AtomicBool,
+    /// Whether a call has ended without a response since the server's last one.
+    is_silent: AtomicBool,
     calls_max: AtomicUsize,
     begun: AtomicU64,
     /// For the timeouts of calls.
@@ -159,6 +170,7 @@ impl CallTable {
             held: HeldQuestions::default(),
             has_tasks: AtomicBool::new(false),
             has_one_process: AtomicBool::new(false),
+            is_silent: AtomicBool::new(false),
             calls_max: AtomicUsize::new(calls_max),
             begun: AtomicU64::new(0),
             timers: Timers::default(),
@@ -283,6 +295,9 @@ impl CallTable {
             entry.is_answered = true;
             entry.answer.take()
         });
+        if self.is_silent.load(Ordering::Relaxed) {
+            self.is_silent.store(false, Ordering::Relaxed);
+        }
         if awaited.is_none() {
             self.abandoned.lock().answered(id);
         }
@@ -360,6 +375,11 @@ impl CallTable {
         entries.values().any(|entry| entry.call.long_call.is_some())
     }
 
+    /// Whether the server has a caller's call, and nothing shows that it hangs.
+    pub fn is_busy(&self) -> bool {
+        !self.is_silent.load(Ordering::Relaxed) && self.entries.lock().values().any(Entry::is_at_server)
+    }
+
     /// Number of calls that the server is processing.
     pub fn at_work(&self) -> usize {
         self.ids_at_work().len()
@@ -417,6 +437,7 @@ impl Drop for OpenCall {
             && awaited.sent
             && entry.is_of_caller()
         {
+            self.table.is_silent.store(true, Ordering::Relaxed);
             // Before the entries are released: a response that arrives now would not find the call.
             let mut abandoned = self.table.abandoned.lock();
             let principal = entry.call.principal.clone();

@@ -50,6 +50,8 @@ struct Guarded {
     has_registration: AtomicBool,
     /// Whether it rejects the parameter `resource`.
     rejects_resource: AtomicBool,
+    /// Whether its token endpoint answers 503.
+    has_outage: AtomicBool,
     /// Whether its 401 has no challenge.
     omits_challenge: AtomicBool,
     /// Whether it names another token endpoint, and the number of requests to that.
@@ -101,6 +103,7 @@ async fn serve(lifetime_s: u64) -> Running {
         application_type: Mutex::default(),
         has_registration: AtomicBool::new(true),
         rejects_resource: AtomicBool::new(false),
+        has_outage: AtomicBool::new(false),
         omits_challenge: AtomicBool::new(false),
         has_moved: AtomicBool::new(false),
         metadata_requests: AtomicUsize::new(0),
@@ -181,6 +184,9 @@ async fn token(
     Form(form): Form<Fields>,
 ) -> Response {
     let refused = || (StatusCode::BAD_REQUEST, Json(json!({ "error": "invalid_grant" }))).into_response();
+    if guarded.has_outage.load(Ordering::SeqCst) {
+        return StatusCode::SERVICE_UNAVAILABLE.into_response();
+    }
     if !guarded.is_right_resource(form.get("resource")) {
         return refused();
     }
@@ -557,4 +563,20 @@ async fn a_401_without_a_challenge_asks_for_a_login_too() {
     *server.guarded.admitted.lock() = "another".to_owned();
     bed.call("guarded", "x").await.unwrap_err();
     assert_eq!(text(&admitted(&bed).await), "in");
+}
+
+#[tokio::test]
+async fn nobody_is_told_to_log_in_during_an_outage_of_the_token_endpoint() {
+    let bed = Bed::new().await;
+    let server = serve(3_600).await;
+    register_at(&bed, &server);
+    log_in(&bed).await;
+    bed.call("guarded", "x").await.unwrap();
+    server.guarded.has_outage.store(true, Ordering::SeqCst);
+    *server.guarded.admitted.lock() = "another".to_owned();
+    for _ in 0..2 {
+        let error = bed.call("guarded", "x").await.unwrap_err();
+        assert_eq!(error.code(), Code::UpstreamUnreachable, "{error}");
+        assert!(error.to_string().contains("authorization server is unavailable"), "{error}");
+    }
 }

@@ -24,10 +24,13 @@ use troupe_runtime::Deadline;
 use super::TokenDependencies;
 use super::login::Login;
 use super::schedule::{History, LoginId, TURNS_MAX};
+use crate::upstream::failure::Failure;
 use crate::upstream::log::LogRing;
 
 /// Timeout of a renewal.
 const RENEW_WITHIN: Duration = Duration::from_secs(45);
+/// How long a rejected request waits to learn whether the token can be renewed.
+const OUTCOME_WITHIN: Duration = Duration::from_secs(10);
 /// Delay before a failed write of a login is repeated.
 const KEEP_AGAIN_AFTER: Duration = Duration::from_secs(5);
 /// Maximum time for these attempts when the token is no longer in use.
@@ -143,6 +146,23 @@ impl Bearer {
     /// Requests an immediate renewal, because the server rejected the token.
     pub(in crate::upstream) fn challenge(&self) {
         self.ask();
+    }
+
+    /// Requests a renewal because the server rejected the token, and waits for the outcome.
+    ///
+    /// # Errors
+    /// If an outage prevents the renewal, so that nobody is told to log in again.
+    pub(in crate::upstream) async fn check_renewal(&self) -> Result<(), Failure> {
+        let mut served = self.served.subscribe();
+        let question = self.ask();
+        let answered = served.wait_for(|served| *served >= question);
+        let is_late = timeout(OUTCOME_WITHIN, answered).await.is_err();
+        if is_late || self.history.lock().waits_for_outage() {
+            let reason =
+                "the token cannot be renewed, because the authorization server is unavailable; retry later";
+            return Err(Failure::NotSent(reason.to_owned()));
+        }
+        Ok(())
     }
 
     /// Requests a renewal, unless the token has changed since it was rejected. Returns whether there is another token
@@ -366,6 +386,9 @@ impl Bearer {
                     AuthError::AuthorizationRequired | AuthError::TokenRefreshRejected(_) => {
                         self.history.lock().refused();
                     }
+                    AuthError::TokenRefreshFailed(_) => {
+                        self.history.lock().failed_in_outage(now, fastrand::f64())
+                    }
                     _ => self.history.lock().failed(now, fastrand::f64()),
                 }
                 // Another node may have renewed the token meanwhile, which invalidates this refresh token.
@@ -373,7 +396,7 @@ impl Bearer {
             }
             Err(_) => {
                 tracing::warn!(server = %self.server, "cannot renew the login: timeout");
-                self.history.lock().failed(now, fastrand::f64());
+                self.history.lock().failed_in_outage(now, fastrand::f64());
             }
         }
     }

@@ -1,6 +1,7 @@
 //! The OAuth tokens of this node: one per server and URL, shared by all connections.
 
 use std::collections::HashMap;
+use std::sync::atomic::Ordering;
 use std::sync::{Arc, Weak};
 
 use futures::future::BoxFuture;
@@ -32,7 +33,7 @@ pub(super) struct RenewalPriority {
 }
 
 pub(super) trait Renewals: Send + Sync + 'static {
-    /// The login with a new token.
+    /// The login with a new token. [`AuthError::TokenRefreshFailed`] is an outage, which no new login would mend.
     fn renewed<'a>(
         &'a self,
         server: &'a ServerName,
@@ -56,7 +57,14 @@ impl Renewals for AtItsServer {
             let target =
                 LoginTarget::registered(&*self.servers, &*self.secrets, server, &login.server_url).await;
             let target = target.map_err(AuthError::TokenRefreshFailed)?;
-            login.renewed(&target).await
+            login.renewed(&target).await.map_err(|error| match error {
+                AuthError::AuthorizationRequired | AuthError::TokenRefreshRejected(_) => error,
+                _ if target.is_unavailable.load(Ordering::Relaxed) => {
+                    AuthError::TokenRefreshFailed(error.to_string())
+                }
+                AuthError::TokenRefreshFailed(reason) => AuthError::AuthorizationFailed(reason),
+                _ => error,
+            })
         })
     }
 }

@@ -2,6 +2,7 @@
 //! certificates of its entry.
 
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use parking_lot::Mutex;
@@ -136,7 +137,12 @@ impl Requests {
         if !body.is_empty() {
             sending = sending.body(body);
         }
-        match sending.timeout(ANSWERED_WITHIN).send().await {
+        let sent = sending.timeout(ANSWERED_WITHIN).send().await;
+        let is_available = sent.as_ref().is_ok_and(|response| {
+            !response.status().is_server_error() && response.status() != StatusCode::TOO_MANY_REQUESTS
+        });
+        self.target.is_unavailable.store(!is_available, Ordering::Relaxed);
+        match sent {
             Ok(response) => Ok(response),
             Err(error) if error.is_connect() && !has_address => Err(OUT_OF_REACH.to_owned()),
             Err(error) => Err(http_client::in_words(&error)),

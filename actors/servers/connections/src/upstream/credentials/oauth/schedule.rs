@@ -52,6 +52,8 @@ pub(super) struct History {
     failed: Option<(Instant, u32)>,
     /// The authorization server refuses further renewals.
     is_refused: bool,
+    /// The last failure was an outage.
+    has_outage: bool,
 }
 
 /// Identifies a login and one of its tokens.
@@ -83,6 +85,18 @@ impl History {
     pub fn failed(&mut self, now: Instant, chance: f64) {
         let failures = self.failed.map_or(0, |(_, failures)| failures);
         self.failed = Some((now + BACKOFF.pause(failures, chance), failures.saturating_add(1)));
+        self.has_outage = false;
+    }
+
+    /// As [`Self::failed`], because the authorization server is unavailable.
+    pub fn failed_in_outage(&mut self, now: Instant, chance: f64) {
+        self.failed(now, chance);
+        self.has_outage = true;
+    }
+
+    /// Whether the renewal waits for the end of an outage.
+    pub fn waits_for_outage(&self) -> bool {
+        self.has_outage && self.has_failed()
     }
 
     /// Records that the login cannot be renewed.

@@ -1,6 +1,8 @@
 //! The server of a login, with the settings of its entry that apply to requests to its own origin.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::sync::atomic::AtomicBool;
 use std::time::Duration;
 
 use reqwest::header::{
@@ -33,6 +35,8 @@ pub(in crate::upstream) struct LoginTarget {
     pub(super) url: String,
     pub(super) headers: HeaderMap,
     pub(super) ca_certificate: Option<String>,
+    /// Whether the last request of the login got no response, or one that says to come back later. rmcp's errors do not tell.
+    pub(super) is_unavailable: Arc<AtomicBool>,
 }
 
 impl LoginTarget {
@@ -48,6 +52,7 @@ impl LoginTarget {
             url: url.to_owned(),
             headers,
             ca_certificate,
+            is_unavailable: Arc::default(),
         }
     }
 

@@ -48,6 +48,13 @@ pub(super) struct Session {
 }
 
 impl Session {
+    pub fn new(id: HeaderValue) -> Self {
+        Self {
+            id,
+            confirmed_at: OnceLock::new(),
+        }
+    }
+
     fn is_confirmed(&self) -> bool {
         self.confirmed_at
             .get()
@@ -324,11 +331,7 @@ impl HttpLinkState {
             if session.is_some() || profile.can_be_asked() {
                 self.target.bind();
             }
-            let session = session.map(|id| Session {
-                id,
-                confirmed_at: OnceLock::new(),
-            });
-            self.session.store(session.map(Arc::new));
+            self.session.store(session.map(Session::new).map(Arc::new));
         }
         Ok(reply)
     }
@@ -427,6 +430,9 @@ impl HttpLinkState {
         let retry_after = retry_after(&response.headers(), SystemTime::now());
         let moved_to = answer::redirect_of(&response, &self.target.url);
         let body = if wants_login {
+            if let Some(bearer) = self.target.bearer() {
+                boxed(|| bearer.check_renewal()).await?;
+            }
             Vec::new()
         } else if let Some(moved_to) = moved_to {
             // Credentials are not sent to another origin.

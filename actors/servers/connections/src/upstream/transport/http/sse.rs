@@ -90,6 +90,9 @@ impl SseLink {
         let base = response.url().clone();
         let response = Response::from(response);
         if target.wants_login(&response) {
+            if let Some(bearer) = target.bearer() {
+                bearer.check_renewal().await?;
+            }
             return Err(target.challenged());
         }
         if !response.status().is_success() {
@@ -224,6 +227,9 @@ impl SseLinkState {
             return Ok(());
         }
         if self.target.wants_login(&response) {
+            if let Some(bearer) = self.target.bearer() {
+                bearer.check_renewal().await?;
+            }
             return Err(self.target.challenged());
         }
         let refusal = answer::refusal(response).await;
