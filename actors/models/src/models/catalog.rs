@@ -245,7 +245,7 @@ mod tests {
         };
         let det = "http://mirror.example/models/pp-ocrv6-small/det.onnx";
         assert_eq!(source("pp-ocrv6-small").as_str(), det);
-        let archive = "http://mirror.example/models/onnxruntime-linux-x64-1.24.4.tgz";
+        let archive = "http://mirror.example/models/onnxruntime-linux-x64-1.25.1.tgz";
         assert_eq!(source("onnxruntime").as_str(), archive);
     }
 

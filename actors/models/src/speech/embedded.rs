@@ -22,6 +22,8 @@ use crate::worker::{IsWanted, Worker};
 const LOOKED_AT_SAMPLES: usize = 512 * FRAME_SAMPLES;
 /// The detected language is used for the rest of a recording if the part was at least this long; for single words it may be wrong.
 const GUESSED_SAMPLES_MIN: usize = 5 * HEARD_HZ as usize;
+/// Full scale is 1, which the peaks of a voice can exceed a little.
+const AMPLITUDE_MAX: f32 = 4.0;
 
 pub struct Embedded {
     folders: Vec<PathBuf>,
@@ -207,11 +209,35 @@ impl Speak for Embedded {
             if let Some(voice) = voice.or_else(|| self.usual_voice()) {
                 KOKORO.find(&self.folders)?;
                 let say = move |model: &mut Kokoro| model.say(&sentence, voice, speed);
-                return Ok(self.kokoro.run(priority, say).await?);
+                return checked(self.kokoro.run(priority, say).await?);
             }
             HIBARI.find(&self.folders)?;
             let say = move |model: &mut Hibari| model.say(&sentence, speed);
-            Ok(self.hibari.run(priority, say).await?)
+            checked(self.hibari.run(priority, say).await?)
         })
+    }
+}
+
+/// Refuses the result of a faulty computation, which the encoders would turn into noise or silence.
+fn checked(samples: Vec<f32>) -> Result<Vec<f32>, SpeechError> {
+    let valid = -AMPLITUDE_MAX..=AMPLITUDE_MAX;
+    if samples.iter().all(|sample| valid.contains(sample)) {
+        Ok(samples)
+    } else {
+        Err(SpeechError::InvalidSound)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn samples_that_are_not_finite_or_far_too_loud_are_an_error() {
+        for wrong in [f32::NAN, f32::INFINITY, f32::NEG_INFINITY, 4.5e9, -20.0] {
+            assert_eq!(checked(vec![0.1, wrong]), Err(SpeechError::InvalidSound));
+        }
+        let loud = vec![0.0, -1.2, 1.2];
+        assert_eq!(checked(loud.clone()), Ok(loud));
     }
 }

@@ -19,6 +19,12 @@ pub enum SpeechError {
     /// The sound is too long.
     #[error("the audio is longer than {seconds_max} s, the limit of a request; split the recording")]
     TooLong { seconds_max: u32 },
+    /// A voice gave numbers that are no sound. The known cause is <https://github.com/microsoft/onnxruntime/pull/27671>.
+    #[error(
+        "the model for text to speech gave invalid sound. ONNX Runtime before 1.25 causes this on Intel processors with AMX; \
+         delete libonnxruntime in the model folder, run `troupe model fetch`, and restart the node"
+    )]
+    InvalidSound,
     /// The configured endpoint failed.
     #[error("the speech endpoint (speech.url) failed: {0}")]
     Endpoint(#[from] EndpointError),
@@ -41,7 +47,7 @@ impl Coded for SpeechError {
             Self::TooLong { .. } => Code::SoundTooLong,
             Self::Endpoint(_) => Code::SpeechEndpointFailed,
             Self::Work(WorkError::Overloaded(_)) => Code::TooManyRequests,
-            Self::Work(WorkError::Model(_)) => Code::Internal,
+            Self::InvalidSound | Self::Work(WorkError::Model(_)) => Code::Internal,
         }
     }
 }
