@@ -2,30 +2,51 @@
 
 use serde::de::DeserializeOwned;
 
-/// Describes an error in a JSON document with the field, the expected value and the position: `callers: expected a
-/// list, got "ada" (line 1 column 30)`. `error` is the error that occurred when the document was read as a `T`.
-pub fn in_words<T: DeserializeOwned>(json: &[u8], error: &serde_json::Error) -> String {
-    let text = error.to_string();
+/// Why a JSON document cannot be read.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+pub enum JsonError {
+    /// The document is no JSON.
+    #[error("{0}")]
+    Syntax(String),
+    /// The document has another structure. Names the field, the expected value and the position: `callers: expected a list, got
+    /// "ada" (line 1 column 30)`.
+    #[error("{0}")]
+    Structure(String),
+}
+
+/// Reads a JSON document. The path is always tracked: to read again after an error would compile two deserializers for each type.
+///
+/// # Errors
+/// Describes the first error in words.
+pub fn read<T: DeserializeOwned>(json: &[u8]) -> Result<T, JsonError> {
+    let mut json = serde_json::Deserializer::from_slice(json);
+    let value = serde_path_to_error::deserialize(&mut json).map_err(in_words)?;
+    json.end().map_err(syntax_error)?;
+    Ok(value)
+}
+
+fn syntax_error(error: serde_json::Error) -> JsonError {
+    JsonError::Syntax(error.to_string())
+}
+
+fn in_words(error: serde_path_to_error::Error<serde_json::Error>) -> JsonError {
+    let field = error.path().to_string();
+    let error = error.into_inner();
     if !error.is_data() {
-        return text;
+        return syntax_error(error);
     }
+    let text = error.to_string();
     let (message, place) = match text.rsplit_once(" at line ") {
         Some((message, place)) => (message, format!(" (line {place})")),
         None => (text.as_str(), String::new()),
     };
     let message = explained(message);
-    match field::<T>(json) {
-        Some(field) => format!("{field}: {message}{place}"),
-        None => format!("{message}{place}"),
+    let is_whole_document = field == ".";
+    if is_whole_document {
+        JsonError::Structure(format!("{message}{place}"))
+    } else {
+        JsonError::Structure(format!("{field}: {message}{place}"))
     }
-}
-
-/// The path of the first invalid field; `None` if the whole document is invalid.
-fn field<T: DeserializeOwned>(json: &[u8]) -> Option<String> {
-    let mut json = serde_json::Deserializer::from_slice(json);
-    let error = serde_path_to_error::deserialize::<_, T>(&mut json).err()?;
-    let path = error.path().to_string();
-    (path != ".").then_some(path)
 }
 
 /// A message of serde without the names of Rust types.
@@ -78,8 +99,7 @@ mod tests {
     use crate::known_fields::KnownFields;
 
     fn refused<T: DeserializeOwned>(json: &str) -> String {
-        let error = serde_json::from_str::<T>(json).err().unwrap();
-        in_words::<T>(json.as_bytes(), &error)
+        read::<T>(json.as_bytes()).err().unwrap().to_string()
     }
 
     #[test]
@@ -103,5 +123,17 @@ mod tests {
     fn a_document_that_is_no_json_has_no_field() {
         let text = refused::<NewAccessRule>(r#"{"effect":"#);
         assert!(text.contains("line 1 column 10"), "{text}");
+    }
+
+    #[test]
+    fn nothing_may_follow_the_document() {
+        let text = "trailing characters at line 1 column 5".to_owned();
+        assert_eq!(read::<Vec<u8>>(b"[1] 2"), Err(JsonError::Syntax(text)));
+    }
+
+    #[test]
+    fn raw_values_keep_their_bytes() {
+        let raw: Vec<Box<serde_json::value::RawValue>> = read(br#"[{"n": 1.50}]"#).unwrap();
+        assert_eq!(raw[0].get(), r#"{"n": 1.50}"#);
     }
 }

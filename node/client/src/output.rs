@@ -27,12 +27,15 @@ impl Output {
         answer: Value,
         human: impl FnOnce(T) -> String,
     ) -> Result<(), CliError> {
+        // This function is compiled for each caller, so the rest of the work is in plain functions.
         if self.json {
-            write_line(&format!("{answer:#}"));
+            write_json(answer);
             return Ok(());
         }
-        let answer = T::deserialize_answer(answer)?;
-        write_line(&for_terminal(&human(answer)));
+        match serde_json::from_value(answer) {
+            Ok(answer) => write_text(human(answer)),
+            Err(error) => return Err(unreadable_answer(error)),
+        }
         Ok(())
     }
 
@@ -104,19 +107,18 @@ fn write_line(text: &str) {
     let _ = write!(stdout, "{text}{newline}");
 }
 
-trait Answer: Sized {
-    fn deserialize_answer(answer: Value) -> Result<Self, CliError>;
+fn write_json(answer: Value) {
+    write_line(&format!("{answer:#}"));
 }
 
-impl<T: DeserializeOwned> Answer for T {
-    fn deserialize_answer(answer: Value) -> Result<Self, CliError> {
-        serde_json::from_value(answer).map_err(|error| {
-            CliError::Failed(format!(
-                "the response of the node has an unknown format ({error}); use the same version of Troupe as the \
-                 node, or add --json"
-            ))
-        })
-    }
+fn write_text(text: String) {
+    write_line(&for_terminal(&text));
+}
+
+fn unreadable_answer(error: serde_json::Error) -> CliError {
+    CliError::Failed(format!(
+        "the response of the node has an unknown format ({error}); use the same version of Troupe as the node, or add --json"
+    ))
 }
 
 /// Maximum width of a table cell, in columns. `--json` prints the complete text.

@@ -117,9 +117,8 @@ fn overlay_variable(config: Config, name: &str, value: &str) -> Result<Config, C
         false => wrong(format!("is invalid: {message}")),
     };
     *slot = typed_like(slot, value).map_err(invalid)?;
-    sections
-        .try_into()
-        .map_err(|error: toml::de::Error| invalid(in_words(error.message(), None)))
+    // Through text: `Table::try_into` would compile a second deserializer for every section.
+    toml::from_str(&sections.to_string()).map_err(|error| invalid(in_words(error.message(), None)))
 }
 
 fn setting_slot<'a>(sections: &'a mut Table, name: &str) -> Option<&'a mut Value> {

@@ -23,7 +23,8 @@ pub(super) fn completed(config: Config, settings_file: &Path) -> Config {
         return config;
     };
     complete(&mut sections, folder);
-    sections.try_into().unwrap_or(config)
+    // Through text: `Table::try_into` would compile a second deserializer for every section.
+    toml::from_str(&sections.to_string()).unwrap_or(config)
 }
 
 fn complete(settings: &mut Table, folder: &Path) {

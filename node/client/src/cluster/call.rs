@@ -162,7 +162,7 @@ pub async fn run(client: &Client, mut command: CallCommand, output: Output) -> R
                 // "no calls" would contradict this table.
                 shows_records = answer["items"] != json!([]);
             }
-            let page = CallRecordPage::deserialize(&answer).unwrap_or_default();
+            let page: CallRecordPage = serde_json::from_value(answer.clone()).unwrap_or_default();
             if shows_records {
                 output.show(answer, in_words)?;
             }

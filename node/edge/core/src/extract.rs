@@ -1,17 +1,21 @@
 //! Extractors that reject requests with problem documents, which say what was expected.
+//!
+//! Generic code is compiled again for each type, so everything but deserializing is in plain functions.
 
 use axum::extract::{
-    FromRequest, FromRequestParts, Path, Query, Request, path::ErrorKind, rejection::PathRejection,
+    FromRequest, FromRequestParts, Path, Query, Request,
+    path::ErrorKind,
+    rejection::{PathRejection, QueryRejection},
 };
 use http::{HeaderMap, header, request::Parts};
 use serde::de::DeserializeOwned;
 use troupe_adapters::openapi::DOCUMENT_BYTES_MAX;
 use troupe_protocol::{
     error::{Code, innermost},
-    json_error,
+    json_error::{self, JsonError},
 };
 
-use crate::body::{BodyLimits, STRANGERS_BYTES_MAX, read_body};
+use crate::body::{BodyLimits, STRANGERS_BYTES_MAX, WholeBody, read_body};
 use crate::caller::Caller;
 use crate::problem::{ApiError, ApiResult};
 use crate::state::EdgeState;
@@ -27,11 +31,14 @@ impl<T: DeserializeOwned, S: AsRef<EdgeState> + Sync> FromRequest<S> for ApiJson
     type Rejection = ApiError;
 
     async fn from_request(request: Request, state: &S) -> ApiResult<Self> {
-        let state = state.as_ref();
-        let bytes_max = state.config.edge.body_bytes_max.count();
-        let value = read_json(request, state, (bytes_max, "edge.body_bytes_max"));
-        value.await.map(Self)
+        let body = read_usual(request, state.as_ref()).await?;
+        parse_json(&body).map(Self)
     }
+}
+
+async fn read_usual(request: Request, state: &EdgeState) -> ApiResult<WholeBody> {
+    let bytes_max = state.config.edge.body_bytes_max.count();
+    read_json(request, state, (bytes_max, "edge.body_bytes_max")).await
 }
 
 /// A JSON body that may contain an OpenAPI document or gRPC descriptors.
@@ -41,24 +48,28 @@ impl<T: DeserializeOwned, S: AsRef<EdgeState> + Sync> FromRequest<S> for Documen
     type Rejection = ApiError;
 
     async fn from_request(request: Request, state: &S) -> ApiResult<Self> {
-        let state = state.as_ref();
-        let limit = match state.config.edge.body_bytes_max.count() {
-            larger if larger > DOCUMENT_REQUEST_BYTES_MAX => (larger, "edge.body_bytes_max"),
-            _ => (
-                DOCUMENT_REQUEST_BYTES_MAX,
-                "for OpenAPI documents and gRPC descriptors",
-            ),
-        };
-        read_json(request, state, limit).await.map(Self)
+        let body = read_document(request, state.as_ref()).await?;
+        parse_json(&body).map(Self)
     }
 }
 
+async fn read_document(request: Request, state: &EdgeState) -> ApiResult<WholeBody> {
+    let limit = match state.config.edge.body_bytes_max.count() {
+        larger if larger > DOCUMENT_REQUEST_BYTES_MAX => (larger, "edge.body_bytes_max"),
+        _ => (
+            DOCUMENT_REQUEST_BYTES_MAX,
+            "for OpenAPI documents and gRPC descriptors",
+        ),
+    };
+    read_json(request, state, limit).await
+}
+
 /// Reads a JSON body. `limit` is the maximum size in bytes for callers with credentials, and its reason.
-async fn read_json<T: DeserializeOwned>(
+async fn read_json(
     request: Request,
     state: &EdgeState,
     limit: (usize, &'static str),
-) -> ApiResult<T> {
+) -> ApiResult<WholeBody> {
     require_json(request.headers())?;
     let (bytes_max, because) = match request.extensions().get::<Caller>() {
         Some(_) => limit,
@@ -71,8 +82,7 @@ async fn read_json<T: DeserializeOwned>(
         because,
         budget: &state.bodies,
     };
-    let bytes = read_body(request, &limits).await?;
-    parse_json(&bytes)
+    read_body(request, &limits).await
 }
 
 /// A JSON body, or the type's default when there is no body.
@@ -100,12 +110,13 @@ impl<T: DeserializeOwned, S: Send + Sync> FromRequestParts<S> for ApiQuery<T> {
     async fn from_request_parts(parts: &mut Parts, _: &S) -> ApiResult<Self> {
         match Query::try_from_uri(&parts.uri) {
             Ok(Query(value)) => Ok(Self(value)),
-            Err(refused) => Err(ApiError::new(
-                Code::InvalidField,
-                query_error(&innermost(&refused).to_string()),
-            )),
+            Err(refused) => Err(invalid_query(&refused)),
         }
     }
+}
+
+fn invalid_query(refused: &QueryRejection) -> ApiError {
+    ApiError::new(Code::InvalidField, query_error(&innermost(refused).to_string()))
 }
 
 /// Parameters of the path.
@@ -117,18 +128,20 @@ impl<T: DeserializeOwned + Send, S: Send + Sync> FromRequestParts<S> for ApiPath
     async fn from_request_parts(parts: &mut Parts, state: &S) -> ApiResult<Self> {
         match Path::from_request_parts(parts, state).await {
             Ok(Path(value)) => Ok(Self(value)),
-            Err(PathRejection::FailedToDeserializePathParams(refused)) => {
-                let detail = match refused.kind() {
-                    ErrorKind::DeserializeError { message, .. } | ErrorKind::Message(message) => {
-                        message.clone()
-                    }
-                    other => format!("invalid path: {other}"),
-                };
-                Err(ApiError::new(Code::InvalidField, detail))
-            }
-            Err(refused) => Err(ApiError::new(Code::Internal, refused.to_string())),
+            Err(refused) => Err(invalid_path(&refused)),
         }
     }
+}
+
+fn invalid_path(refused: &PathRejection) -> ApiError {
+    let PathRejection::FailedToDeserializePathParams(refused) = refused else {
+        return ApiError::new(Code::Internal, refused.to_string());
+    };
+    let detail = match refused.kind() {
+        ErrorKind::DeserializeError { message, .. } | ErrorKind::Message(message) => message.clone(),
+        other => format!("invalid path: {other}"),
+    };
+    ApiError::new(Code::InvalidField, detail)
 }
 
 /// Messages of the standard library's parsers, and what is valid.
@@ -186,7 +199,12 @@ fn require_json(headers: &HeaderMap) -> ApiResult<()> {
 ///
 /// # Errors
 /// `MalformedJson` (400) for invalid JSON, `InvalidField` (422) for JSON with another structure.
-pub fn parse_json<T: DeserializeOwned>(bytes: &[u8]) -> ApiResult<T> {
+fn parse_json<T: DeserializeOwned>(bytes: &[u8]) -> ApiResult<T> {
+    require_utf8(bytes)?;
+    json_error::read(bytes).map_err(invalid_json)
+}
+
+fn require_utf8(bytes: &[u8]) -> ApiResult<()> {
     if let Err(error) = std::str::from_utf8(bytes) {
         let detail = format!(
             "the request body is not UTF-8 text (first invalid byte: {})",
@@ -194,16 +212,17 @@ pub fn parse_json<T: DeserializeOwned>(bytes: &[u8]) -> ApiResult<T> {
         );
         return Err(ApiError::new(Code::MalformedJson, detail));
     }
-    serde_json::from_slice(bytes).map_err(|error| {
-        let detail = json_error::in_words::<T>(bytes, &error);
-        match error.classify() {
-            serde_json::error::Category::Data => ApiError::new(Code::InvalidField, detail),
-            _ => ApiError::new(
-                Code::MalformedJson,
-                format!("the request body is not valid JSON: {detail}"),
-            ),
-        }
-    })
+    Ok(())
+}
+
+fn invalid_json(error: JsonError) -> ApiError {
+    match error {
+        JsonError::Structure(detail) => ApiError::new(Code::InvalidField, detail),
+        JsonError::Syntax(detail) => ApiError::new(
+            Code::MalformedJson,
+            format!("the request body is not valid JSON: {detail}"),
+        ),
+    }
 }
 
 #[cfg(test)]

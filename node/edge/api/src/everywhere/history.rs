@@ -136,7 +136,9 @@ async fn audit_page(
     ];
     query.extend(cursor.map(|cursor| ("cursor".to_owned(), cursor.to_string())));
     for _ in 0..ATTEMPTS_MAX {
-        if let Answer::Given(page) = ask(state, caller, node, "/api/v1/audit", &query).await {
+        let path = "/api/v1/audit";
+        let answer = ask(state, caller, node, path, &query).await;
+        if let Answer::Given(page) = answer.parsed(node, path) {
             return Ok(page);
         }
     }

@@ -20,6 +20,7 @@ use axum::{
     middleware::Next,
     response::{IntoResponse, Response},
 };
+use bytes::Bytes;
 use futures::future::join_all;
 use http::{HeaderMap, Method, StatusCode, Uri, request::Parts};
 use http_body_util::{BodyExt, Limited};
@@ -225,23 +226,8 @@ impl Scope {
         let Self::Everywhere { path, query } = self else {
             return gathered;
         };
-        let membership = state.cluster.membership();
-        let others = membership
-            .members
-            .values()
-            .filter(|member| member.id != state.node_id);
-        let asked = others.map(|member| async move {
-            let mut query = query.clone();
-            change(&mut query);
-            query.push((PARAMETER.to_owned(), member.id.to_string()));
-            let answer = match member.state {
-                MemberState::Down => Answer::Missing,
-                _ => ask(state, caller, member.id, path, &query).await,
-            };
-            (member.id, answer)
-        });
-        for (node, answer) in join_all(asked).await {
-            match answer {
+        for (node, answer) in ask_members(state, caller, path, query, change).await {
+            match answer.parsed(node, path) {
                 Answer::Given(answer) => gathered.answers.push((node, answer)),
                 Answer::Nothing => {}
                 Answer::Missing => gathered.unanswered.push(node),
@@ -249,6 +235,32 @@ impl Scope {
         }
         gathered
     }
+}
+
+/// Asks all other members at once. Not generic, so that the requests are compiled once for all types of response.
+async fn ask_members(
+    state: &ApiState,
+    caller: &Caller,
+    path: &str,
+    query: &[(String, String)],
+    change: fn(&mut Vec<(String, String)>),
+) -> Vec<(NodeId, Answer<Bytes>)> {
+    let membership = state.cluster.membership();
+    let others = membership
+        .members
+        .values()
+        .filter(|member| member.id != state.node_id);
+    let asked = others.map(|member| async move {
+        let mut query = query.to_vec();
+        change(&mut query);
+        query.push((PARAMETER.to_owned(), member.id.to_string()));
+        let answer = match member.state {
+            MemberState::Down => Answer::Missing,
+            _ => ask(state, caller, member.id, path, &query).await,
+        };
+        (member.id, answer)
+    });
+    join_all(asked).await
 }
 
 /// Requests complete lists, because the page is cut from the merged list.
@@ -272,13 +284,35 @@ enum Answer<T> {
     Missing,
 }
 
-async fn ask<T: DeserializeOwned>(
+impl Answer<Bytes> {
+    /// The JSON in the response of `node` for `path`. A response that cannot be read counts as missing.
+    fn parsed<T: DeserializeOwned>(self, node: NodeId, path: &str) -> Answer<T> {
+        let bytes = match self {
+            Self::Given(bytes) => bytes,
+            Self::Nothing => return Answer::Nothing,
+            Self::Missing => return Answer::Missing,
+        };
+        match serde_json::from_slice(&bytes) {
+            Ok(answer) => Answer::Given(answer),
+            Err(error) => {
+                log_missing(node, path, &ApiError::new(Code::Internal, error.to_string()));
+                Answer::Missing
+            }
+        }
+    }
+}
+
+fn log_missing(node: NodeId, path: &str, error: &ApiError) {
+    tracing::debug!(%node, path, error = %error.problem(), "results from another node are missing");
+}
+
+async fn ask(
     state: &ApiState,
     caller: &Caller,
     node: NodeId,
     path: &str,
     query: &[(String, String)],
-) -> Answer<T> {
+) -> Answer<Bytes> {
     let within = Deadline::within(state.cluster.with_stall(ANSWER_TIMEOUT));
     let asked = async {
         let mut request = Request::new(Body::empty());
@@ -301,15 +335,12 @@ async fn ask<T: DeserializeOwned>(
                 format!("the node returned HTTP {status}"),
             ));
         }
-        let answer = serde_json::from_slice(&bytes);
-        answer
-            .map(Answer::Given)
-            .map_err(|error| ApiError::new(Code::Internal, error.to_string()))
+        Ok(Answer::Given(bytes))
     };
     match tokio::time::timeout_at(within.instant(), asked).await {
         Ok(Ok(answer)) => answer,
         Ok(Err(error)) => {
-            tracing::debug!(%node, path, error = %error.problem(), "results from another node are missing");
+            log_missing(node, path, &error);
             Answer::Missing
         }
         Err(_) => {
