@@ -5,6 +5,7 @@ use std::{
     error::Error as _,
     fs,
     io::{self, Write as _},
+    net::SocketAddr,
     path::{Path, PathBuf},
     time::Duration,
 };
@@ -65,6 +66,13 @@ pub struct NodeFile {
     pub addresses: Vec<String>,
 }
 
+impl NodeFile {
+    fn listens_on_loopback(&self) -> bool {
+        let listen = self.addresses.first().map(|listen| listen.parse::<SocketAddr>());
+        matches!(listen, Some(Ok(listen)) if listen.ip().is_loopback())
+    }
+}
+
 /// The data folder that the flags select: the user's default folder, or that of the system service.
 pub fn data_folder(target: &Target) -> Result<PathBuf, CliError> {
     match &target.data {
@@ -77,6 +85,8 @@ pub fn data_folder(target: &Target) -> Result<PathBuf, CliError> {
 pub struct Client {
     base: Url,
     key: Option<String>,
+    /// Whether the node is known to listen on a loopback address, which a container cannot publish.
+    pub(crate) listens_on_loopback: bool,
     http: reqwest::Client,
     /// Names of the nodes that have not confirmed a change of this client.
     unconfirmed: Mutex<BTreeSet<String>>,
@@ -93,9 +103,14 @@ impl Client {
     /// [`CliError::NoNode`] if no node runs on the data folder.
     pub fn find(target: &Target) -> Result<Self, CliError> {
         let folder = data_folder(target)?;
+        let mut listens_on_loopback = false;
         let base = match &target.node {
             Some(url) => url.clone(),
-            None => node_of(&folder)?.url,
+            None => {
+                let node = node_of(&folder)?;
+                listens_on_loopback = node.listens_on_loopback();
+                node.url
+            }
         };
         let base = Url::parse(&base)
             .ok()
@@ -121,6 +136,7 @@ impl Client {
         Ok(Self {
             base,
             key,
+            listens_on_loopback,
             http,
             unconfirmed: Mutex::default(),
             warnings: Mutex::default(),

@@ -193,7 +193,7 @@ pub async fn run(
             let url = made["url"].as_str().map(str::to_owned);
             output.show(made, |made: CreatedKey| made.key)?;
             if let Some(url) = url {
-                let scope = match is_of_container_host(&url) {
+                let scope = match is_of_container_host(client, &url) {
                     true => " (for other machines, set edge.public_url)",
                     false => "",
                 };
@@ -231,15 +231,15 @@ pub async fn run(
                     duration(link.expires_in_ms)
                 )
             })?;
-            note_container(&url, output);
+            note_container(client, &url, output);
         }
     }
     Ok(ExitCode::SUCCESS)
 }
 
 /// Explains a link to a node in a container.
-pub fn note_container(url: &str, output: Output) {
-    if is_of_container_host(url) {
+pub fn note_container(client: &Client, url: &str, output: Output) {
+    if is_of_container_host(client, url) {
         output.note(
             "Open the link on the machine that runs the container. For links that work on other machines, set \
              edge.public_url (TROUPE_EDGE_PUBLIC_URL) to the address of that machine.",
@@ -247,9 +247,10 @@ pub fn note_container(url: &str, output: Output) {
     }
 }
 
-/// Whether an address of a node in a container works only on the machine that runs the container.
-fn is_of_container_host(url: &str) -> bool {
-    is_container() && is_loopback(url)
+/// Whether an address of a node in a container works only on the machine that runs the container. A node that listens on
+/// loopback is used from inside, as in a development container.
+fn is_of_container_host(client: &Client, url: &str) -> bool {
+    is_container() && is_loopback(url) && !client.listens_on_loopback
 }
 
 fn is_loopback(url: &str) -> bool {

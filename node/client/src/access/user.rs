@@ -230,7 +230,7 @@ pub async fn run(client: &Client, command: UserCommand, output: Output) -> Resul
                     invitation.url, invitation.expires_at
                 )
             })?;
-            note_container(&url, output);
+            note_container(client, &url, output);
         }
         UserCommand::Role { name, role } => {
             let patch = UserPatch {
