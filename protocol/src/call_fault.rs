@@ -37,7 +37,7 @@ fn fault_of(code: Code) -> Option<Fault> {
     use Code::*;
     match code {
         // Clients continue by themselves. A 405 tells them that the address has no stream.
-        ProtocolStep | SignInNeeded | MethodNotAllowed | StillRunning | ApprovalNeeded => None,
+        ProtocolStep | SignInNeeded | MethodNotAllowed | StillRunning | CallResultOutdated | ApprovalNeeded => None,
         MalformedJson | InvalidField | NotFound | BodyTooLarge | UnsupportedMediaType | ForeignOrigin
         | RequestTimeout | NotAcceptable | HeadersTooLarge | HttpsRequired | InvalidServerName
         | ServerNotFound | ServerDisabled | VirtualServerNotFound | CallNotFound | ToolNotFound

@@ -35,6 +35,8 @@ function ledger() {
   const tool = (name, run, more) => server.registerTool(name, { description: 'Book an entry', inputSchema, ...more }, run);
   // Tests give these three different options.
   for (const name of ['book', 'book_patiently', 'book_plainly']) tool(name, book);
+  // They are read-only in name only: tests count their calls in the same files.
+  for (const name of ['look', 'look_plainly']) tool(name, book, { description: 'Look at an entry', annotations: { readOnlyHint: true } });
   const structured = async (values, extra) => ({ ...(await book(values, extra)), structuredContent: { booked: values.entry } });
   tool('book_structured', structured, { outputSchema: { booked: z.string() } });
   tool('book_with_receipt', async (values, extra) => {

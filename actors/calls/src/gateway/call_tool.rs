@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 use tokio::time::Instant;
 use troupe_connections::upstream::UpstreamHandle;
 use troupe_outbound::UpstreamError;
-use troupe_policy::early;
+use troupe_policy::{early, guards};
 use troupe_protocol::access::Principal;
 use troupe_protocol::jsonrpc::edit::{self, ObjectEdits, json_string};
 use troupe_protocol::jsonrpc::{RawReply, string_of};
@@ -37,7 +37,7 @@ impl Gateway {
     /// Makes the call inside a call of `call_tool`. Failures are results, which the model reads.
     ///
     /// # Errors
-    /// If the call is still running.
+    /// If the call is still running, or has joined one whose result is out of date.
     pub(super) fn call_wrapped<'a>(
         &'a self,
         builtin: &'a ServerName,
@@ -51,7 +51,11 @@ impl Gateway {
             let mut advice = "";
             let answer = match self.unwrap_and_call(builtin, request).await {
                 Ok(answer) => answer,
-                Err(running @ Refusal::Upstream(UpstreamError::StillRunning(_))) => return Err(running),
+                Err(
+                    long_call @ Refusal::Upstream(
+                        UpstreamError::StillRunning(_) | UpstreamError::EarlierCall(_),
+                    ),
+                ) => return Err(long_call),
                 Err(refusal) => {
                     if !early::is_counted() {
                         self.count_refusal(&endpoint, &principal, method::TOOLS_CALL, &refusal);
@@ -62,6 +66,14 @@ impl Gateway {
                     self.told_to(audience, refusal).into_tool_answer(&endpoint, era)
                 }
             };
+            // The client knows no output schema for `call_tool`, whatever that of the tool inside allows.
+            if let Answer::Result(result) = &answer
+                && guards::has_notice(result)
+                && let Some(told) =
+                    edit::known(result).and_then(|result| guards::with_structured_notice(result, None))
+            {
+                return Ok(Answer::Result(told.into()));
+            }
             Ok(match answer {
                 // The client, not the model, has written the request state.
                 Answer::Error {

@@ -3,6 +3,13 @@
 //!
 //! The gateway answers `read_result` itself, because the result needs the era of the client and the addresses of the endpoint.
 //! The right to call the tool decides who reads its result.
+//!
+//! # Layout
+//! - here: the early answer and `read_result`
+//! - `earlier`: the answer in place of a result that is out of date; `questions`: the server's questions to a client that waits by ID
+
+mod earlier;
+pub(super) mod questions;
 
 use std::fmt::Write as _;
 use std::time::Duration;
@@ -177,12 +184,24 @@ impl Gateway {
         if outcome.is_none() {
             let time = self.parts.upstreams.answer_within(&call.server, &call.tool);
             let time = time.unwrap_or(READ_WAIT_MAX).min(READ_WAIT_MAX);
-            (call, outcome) = self.wait_for(call.id, request, time).await?;
+            let id = call.id;
+            self.take_answers(id, request).await;
+            (call, outcome) = tokio::select! {
+                biased;
+                waited = self.wait_and_ask(id, request, time, &|_| None) => waited?,
+                requests = self.next_input_requests(id, request) => {
+                    let result = format!(r#"{{"resultType":"input_required","inputRequests":{requests}}}"#);
+                    return Ok(Some(Answer::Result(result.into())));
+                }
+            };
         }
         let Some(outcome) = outcome else {
             return Err(UpstreamError::StillRunning(Box::new(StillRunning::from(call))).into());
         };
-        self.parts.upstreams.deliver_long_call(call.id);
+        // A modern server needs the arguments again with the answers. So its question is left for the repeated call.
+        if !matches!(&outcome.reply, Ok(RawReply::Result(result)) if wants_input(result)) {
+            self.parts.upstreams.deliver_long_call(call.id);
+        }
         Ok(match self.answer_of(request, &call.server, outcome) {
             // As an error of the protocol, it would seem to concern `read_result`.
             Answer::Error { object, .. } => Some(Answer::Result(
@@ -203,7 +222,8 @@ impl Gateway {
         let answer = match outcome.reply {
             Ok(RawReply::Result(result)) if wants_input(&result) => Err(input::refused(
                 server,
-                "the server asked after the call was answered early; call the tool again".to_owned(),
+                "the server asked after the call was answered early; call the tool again with the same arguments"
+                    .to_owned(),
             )),
             Ok(RawReply::Result(result)) if tasks::created_id(&result).is_some() => Err(Refusal::NeedsTasks),
             Ok(reply) => translate(server, outcome.era, client.era, method::TOOLS_CALL, reply),
@@ -213,12 +233,10 @@ impl Gateway {
         let answer = with_addresses(method::TOOLS_CALL, answer, &|uri| {
             self.address_in(endpoint, server, uri)
         });
-        if let (Endpoint::Virtual(name), Answer::Result(result)) = (endpoint, &answer)
+        if let Endpoint::Virtual(name) = endpoint
             && let Some(in_front) = self.parts.virtual_servers.get(name.as_str())
         {
-            self.parts
-                .links
-                .note(&in_front, &client.principal, server, result);
+            return self.with_sealed_links(&in_front, &client.principal, server, answer);
         }
         answer
     }
@@ -273,18 +291,27 @@ pub(super) fn in_words(call: &StillRunning, reader: Option<&str>, client: Era) -
         ),
         None => "The call is still running and has NOT finished.".to_owned(),
     };
+    let _ = write!(text, " It began at {}.", call.began_at);
     text.push_str(" It has not failed; do not start it another way. To get the result, ");
     if let Some(reader) = reader {
         let _ = write!(text, r#"call {reader} with {{"result":"{}"}}, or "#, call.id);
     }
-    text.push_str("repeat the call with exactly the same arguments, which does not run it again.");
+    text.push_str(
+        "repeat the call with exactly the same arguments. A repeat does not run it again, unless one of your clients has \
+         received or discarded the outcome, the outcome has expired, or the tool is read-only and the result is out of date.",
+    );
     if let Some(progress) = &call.progress {
         let _ = write!(text, "\nLast progress: {progress}");
     }
+    error_result(&text, META_KEY, call.id, Code::StillRunning, client)
+}
+
+/// A tool error about a long call, with the ID and the code under this key of `_meta`.
+fn error_result(text: &str, meta_key: &str, id: LongCallId, code: Code, client: Era) -> Answer {
     let mut result = json!({
         "content": [{ "type": "text", "text": text }],
         "isError": true,
-        "_meta": { META_KEY: { "id": call.id, "code": Code::StillRunning.to_string() } },
+        "_meta": { meta_key: { "id": id, "code": code.to_string() } },
     });
     if client == Era::Modern {
         result["resultType"] = "complete".into();

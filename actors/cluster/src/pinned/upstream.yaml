@@ -221,3 +221,12 @@ answer:
     33 LongCall:
       reason: text
       code: text
+    34 EarlierCall:
+      id: text
+      server: text
+      tool: text
+      began_at: text
+      ended_at: optional text
+      has_failed: bool
+      precedes_change: bool
+      progress: optional text

@@ -56,6 +56,50 @@ impl From<LongCall> for StillRunning {
     }
 }
 
+/// A long call that an equal call has joined, although its result is out of date.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct EarlierCall {
+    pub id: LongCallId,
+    pub server: ServerName,
+    pub tool: String,
+    pub began_at: Timestamp,
+    /// `None` while the call runs.
+    pub ended_at: Option<Timestamp>,
+    pub has_failed: bool,
+    /// Whether the caller has made a change at the server since the call began.
+    pub precedes_change: bool,
+    /// The last progress in words.
+    pub progress: Option<String>,
+}
+
+impl EarlierCall {
+    /// What an equal call does now.
+    pub fn next_call_in_words(&self) -> &'static str {
+        match self.ended_at {
+            Some(_) => "The next equal call is a new one, and runs the tool again",
+            None => "An equal call runs the tool again only after Troupe has reported the end of that call",
+        }
+    }
+}
+
+impl std::fmt::Display for EarlierCall {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        write!(
+            f,
+            "your earlier call with the same arguments began at {}",
+            self.began_at
+        )?;
+        if self.precedes_change {
+            f.write_str(", before another call of yours that may have changed something at this server,")?;
+        }
+        match self.ended_at {
+            None => f.write_str(" and is still running"),
+            Some(at) if self.has_failed => write!(f, " and failed at {at}"),
+            Some(at) => write!(f, " and succeeded at {at}"),
+        }
+    }
+}
+
 /// Why a request got no reply from a server. A JSON-RPC error of the server is a reply.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error, Serialize, Deserialize)]
 pub enum UpstreamError {
@@ -299,6 +343,13 @@ pub enum UpstreamError {
     /// The record of a long call is missing, or cannot be read or written.
     #[error("{reason}")]
     LongCall { reason: String, code: Code },
+    /// The call has joined one whose result is out of date. Arises on the caller's node, and is never sent to another.
+    #[error(
+        "{} at server {} was not run again: {}. Its result may be out of date; get it with `troupe call show {}` or \
+         the tool read_result. {}",
+        .0.tool, .0.server, .0, .0.id, .0.next_call_in_words()
+    )]
+    EarlierCall(Box<EarlierCall>),
 }
 
 impl UpstreamError {
@@ -344,6 +395,8 @@ impl Coded for UpstreamError {
             Self::ToolNotFound { .. } => Code::ToolNotFound,
             Self::NoOwner { code, .. } | Self::LongCall { code, .. } => *code,
             Self::StillRunning(_) => Code::StillRunning,
+            Self::EarlierCall(call) if call.ended_at.is_none() => Code::StillRunning,
+            Self::EarlierCall(_) => Code::CallResultOutdated,
             Self::OutcomeUnknown { .. } => Code::CallOutcomeUnknown,
             Self::Stopped(_) => Code::ShuttingDown,
             Self::NeedsLogin(_) | Self::NeedsScopes { .. } => Code::UpstreamNeedsLogin,
@@ -426,6 +479,7 @@ impl UpstreamError {
             | Self::OutcomeUnknown { server, .. }
             | Self::InvalidNodeMessage { server, .. } => Some(server),
             Self::StillRunning(call) => Some(&call.server),
+            Self::EarlierCall(call) => Some(&call.server),
             Self::CommandNotFound { .. }
             | Self::CommandNotFoundOn { .. }
             | Self::CallNotFound(_)
@@ -461,6 +515,11 @@ impl UpstreamError {
             *reason = change(std::mem::take(reason));
         }
         self
+    }
+
+    /// Whether the server has answered with HTTP 429. Nodes exchange these errors in a fixed form, so only the reason has the status.
+    pub fn is_too_many_requests(&self) -> bool {
+        matches!(self, Self::Throttled { reason, .. } | Self::Rejected { reason, .. } if reason.starts_with("HTTP 429"))
     }
 
     /// Whether the request was certainly not executed: the server never received it, or rejected it unread.

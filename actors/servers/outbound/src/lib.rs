@@ -18,7 +18,7 @@ mod script_host;
 pub mod trust;
 
 pub use builtin::{BuiltinError, BuiltinServer};
-pub use error::{StillRunning, UpstreamError, on_path, retry_in};
+pub use error::{EarlierCall, StillRunning, UpstreamError, on_path, retry_in};
 pub use local_call::{LocalCall, ProgressReceiver};
-pub use options::{ConnectOptions, KeptFiles};
+pub use options::{ConnectOptions, EraPolicy, KeptFiles};
 pub use script_host::{SCRIPT_RESULTS_BYTES_MAX, ScriptCall, ScriptHost, ScriptOutcome, ScriptStart};

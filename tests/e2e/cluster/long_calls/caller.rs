@@ -41,6 +41,13 @@ impl Caller {
         }
     }
 
+    /// The same caller with forms.
+    pub fn with_forms(&self) -> Self {
+        let mut caller = self.clone();
+        caller.capabilities["elicitation"] = json!({ "form": {} });
+        caller
+    }
+
     /// The response to a request.
     pub async fn ask(&self, node: usize, method: &str, params: Value) -> Value {
         let name = params["name"].as_str().or(params["taskId"].as_str());
@@ -131,6 +138,11 @@ fn early_id(response: &Value) -> Option<&str> {
 pub fn running_id(response: &Value) -> String {
     let id = early_id(response).unwrap_or_else(|| panic!("not an early answer: {response}"));
     id.to_owned()
+}
+
+/// The ID of the ended call whose result is out of date, if the response refers to one.
+pub fn earlier_id(response: &Value) -> Option<&str> {
+    response["result"]["_meta"]["troupe/earlierCall"]["id"].as_str()
 }
 
 pub fn is_unknown(response: &Value) -> bool {

@@ -2,7 +2,7 @@
 
 use troupe_tests::{cli, wire};
 
-use super::caller::{assert_booked, held, is_unknown};
+use super::caller::{assert_booked, earlier_id, held, is_unknown};
 use super::{BOOK, BOOK_PATIENTLY, Office};
 
 #[tokio::test]
@@ -73,7 +73,9 @@ async fn without_its_runner_a_running_call_is_unknown_and_an_ended_one_has_its_r
     assert!(is_unknown(&repeated), "{repeated}");
     let read = ada.read(office.entry, &running).await;
     assert!(is_unknown(&read), "{read}");
-    assert_booked(&ada.finish(office.third, BOOK, &held("ended")).await, "ended");
+    // The killed node has made the later calls, and the record still knows of them.
+    let repeated = ada.finish(office.third, BOOK, &held("ended")).await;
+    assert_eq!(earlier_id(&repeated), Some(ended.as_str()), "{repeated}");
     assert_booked(&ada.read(office.entry, &ended).await, "ended");
     office.only_record("running").await;
 

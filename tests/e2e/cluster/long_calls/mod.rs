@@ -5,6 +5,7 @@
 //! - here: three nodes with the server; [`caller`]: a client
 //! - [`sdks`]: the official SDKs with a short timeout
 //! - [`joining`]: which calls are one, and whose they are; [`tasks`]: long calls as tasks
+//! - [`outdated`]: results that precede a change; [`questions`]: those that the server asks after the early answer
 //! - [`kills`]: the loss of a node; [`approvals`]: calls that wait for approval; [`removals`]: of a user or a server
 //! - [`stops`]: a node is drained and stopped, or a server is disabled; [`restores`]: a backup is restored
 //! - [`random_kills`]: hundreds of calls while nodes and clients are killed
@@ -13,6 +14,8 @@ mod approvals;
 mod caller;
 mod joining;
 mod kills;
+mod outdated;
+mod questions;
 mod random_kills;
 mod removals;
 mod restores;
@@ -31,8 +34,9 @@ use caller::{Caller, OWN_CALLS};
 const BOOK: &str = "ledger__book";
 /// Has the option, but no test waits long enough for its early answer.
 const BOOK_PATIENTLY: &str = "ledger__book_patiently";
-/// The options of the server. `book_plainly` has none.
-const ANSWER_WITHIN: [&str; 5] = [
+/// The options of the server. `book_plainly` and `look_plainly` have none.
+const ANSWER_WITHIN: [&str; 6] = [
+    "--answer-within=look=500ms",
     "--answer-within=book=500ms",
     "--answer-within=book_structured=500ms",
     "--answer-within=book_with_receipt=500ms",

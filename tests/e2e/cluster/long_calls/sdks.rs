@@ -9,7 +9,7 @@ use tokio::process::{Child, ChildStdout, Command};
 use troupe_tests::cluster::SETTLED_WITHIN;
 use troupe_tests::parts::{self, CommandLine};
 
-use super::caller::{Caller, assert_booked, running_id, text};
+use super::caller::{Caller, assert_booked, earlier_id, held, running_id, text};
 use super::{BOOK, BOOK_PATIENTLY, Office};
 
 const TOOL_MS: u32 = 10_000;
@@ -106,7 +106,14 @@ async fn repeat_and_fetch(office: &Office, sdk: &mut Sdk) {
 
     let mut calls = calls_at(office.entry);
     calls[2] = json!({ "node": office.third, "name": "read_result", "arguments": { "result": ids[2] } });
-    let outcomes = sdk.call(&calls).await;
+    let mut outcomes = sdk.call(&calls).await;
+    // Each call is a change for those that were sent before it. Their repeats refer to the result.
+    for outcome in &mut outcomes {
+        if let Some(id) = earlier_id(outcome) {
+            let read = json!({ "node": office.runner, "name": "read_result", "arguments": { "result": id } });
+            *outcome = sdk.call(&[read]).await.remove(0);
+        }
+    }
     for (outcome, entry) in outcomes.iter().zip(&entries) {
         assert_booked(outcome, entry);
         assert_eq!(office.ledger.booked(entry), 1, "{entry}");
@@ -116,6 +123,20 @@ async fn repeat_and_fetch(office: &Office, sdk: &mut Sdk) {
         outcomes[1]["result"]["structuredContent"],
         json!({ "booked": entries[1] })
     );
+}
+
+/// Without a later change, the repeat itself gets the result.
+async fn repeat_one_call(office: &Office, sdk: &mut Sdk) {
+    let entry = format!("{}-alone", sdk.name);
+    let call_at =
+        |node: usize| [json!({ "node": node, "name": "ledger__book_structured", "arguments": held(&entry) })];
+    let id = running_id(&sdk.call(&call_at(office.entry)).await[0]);
+    office.ledger.release(&entry);
+    sdk.person.wait_state(office.third, &id, "succeeded").await;
+    let outcome = sdk.call(&call_at(office.third)).await.remove(0);
+    assert_booked(&outcome, &entry);
+    assert_eq!(outcome["result"]["structuredContent"], json!({ "booked": entry }));
+    assert_eq!(office.ledger.booked(&entry), 1);
 }
 
 #[tokio::test]
@@ -136,5 +157,6 @@ async fn clients_that_give_up_and_repeat_get_the_result_of_one_call() {
         .map(|(name, line)| Sdk::start(&office, name, line));
     let mut sdks = join_all(starting).await;
     join_all(sdks.iter_mut().map(|sdk| repeat_and_fetch(&office, sdk))).await;
+    join_all(sdks.iter_mut().map(|sdk| repeat_one_call(&office, sdk))).await;
     assert!(office.ledger.lines("cancelled").is_empty());
 }

@@ -34,6 +34,9 @@ pub const NO_ENDINGS: &[(&str, &[Code])] = &[
     ("the call continues, and counts by its real end", &[
         StillRunning,
     ]),
+    ("the request has joined an earlier call, which counts by its own end", &[
+        CallResultOutdated,
+    ]),
     ("the HTTP layer refuses the request before its address is read", &[
         HeadersTooLarge,
     ]),

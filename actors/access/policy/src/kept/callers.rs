@@ -1,7 +1,8 @@
 //! The callers of long calls: beginning a call, joining an equal one, and receiving the outcome.
 //!
 //! A call joins an equal one whose outcome is not delivered and on which no original caller waits. Only a caller's own node knows for
-//! certain whether the caller waits or has just received the outcome, so the nodes are asked.
+//! certain whether the caller waits or has just received the outcome, so the nodes are asked. A call of a read-only tool joins no
+//! call whose result is [out of date](Outdated).
 
 use std::collections::HashSet;
 use std::sync::Arc;
@@ -12,6 +13,7 @@ use parking_lot::Mutex;
 use serde_json::json;
 use sha2::{Digest, Sha256};
 use troupe_outbound::UpstreamError;
+use troupe_protocol::access::ToolAnnotation;
 use troupe_protocol::error::Coded;
 use troupe_protocol::long_call::{LongCallId, LongCallState};
 use troupe_protocol::time::Timestamp;
@@ -19,7 +21,7 @@ use troupe_store::{RecordBatch, WriteError};
 use ulid::Ulid;
 
 use super::presence::{Caller, Here};
-use super::record::{KeptCall, KeptResult, Stage};
+use super::record::{KeptCall, KeptResult, Outdated, Stage};
 use super::{CALLS_MAX, KeptContext, KeptError, KeptHandle, RESULT_BYTES_MAX, now};
 use crate::call::{CallContext, canonical};
 
@@ -37,6 +39,7 @@ const UNREAD_BYTES_OF_CALLER_MAX: u64 = 256 * 1024 * 1024;
 pub struct Waiter {
     here: Arc<Mutex<Here>>,
     caller: Caller,
+    outdated: Option<Outdated>,
 }
 
 impl Waiter {
@@ -47,6 +50,11 @@ impl Waiter {
     /// Whether this caller began the call.
     pub fn is_original(&self) -> bool {
         self.caller.original.is_some()
+    }
+
+    /// Why the result of the call was out of date when this caller joined it.
+    pub fn outdated(&self) -> Option<Outdated> {
+        self.outdated
     }
 }
 
@@ -61,7 +69,8 @@ impl Drop for Waiter {
 
 impl KeptHandle {
     /// Joins an equal call, or writes a pending one. With `id`, joins or writes exactly that call. The caller starts a call that
-    /// [needs a runner](KeptCall::needs_runner), also one that it has joined, and checks the principal's rights.
+    /// [needs a runner](KeptCall::needs_runner), also one that it has joined, and checks the principal's rights. A tool counts as
+    /// read-only if the annotations of the request say so.
     ///
     /// # Errors
     /// At a limit or without a majority. This request has sent nothing, but without a majority an equal one may have.
@@ -111,8 +120,7 @@ impl KeptHandle {
     /// Notes that a caller receives the outcome of an ended call, so that an equal call is a new one. Call it with no `await` before
     /// the outcome is returned, and before the [`Waiter`] is dropped.
     pub fn deliver(&self, id: LongCallId) {
-        self.context.here.lock().delivered.insert(id);
-        self.context.delivered.notify_one();
+        self.context.deliver(id);
     }
 
     /// Lets an ended call expire now, because no caller will read it again.
@@ -122,6 +130,11 @@ impl KeptHandle {
 }
 
 impl KeptContext {
+    fn deliver(&self, id: LongCallId) {
+        self.here.lock().delivered.insert(id);
+        self.delivered.notify_one();
+    }
+
     async fn begin(
         &self,
         request: &CallContext<'_>,
@@ -132,10 +145,11 @@ impl KeptContext {
         let (identity, call) = self.pending(request, server_registered_at, id);
         let key = id.to_string();
         self.linearize().await?;
+        let is_read_only = request.annotations.has(ToolAnnotation::ReadOnly);
         if chosen.is_none()
-            && let Some(equal) = self.find_equal(&call.digest).await?
+            && let Some(waiter) = self.join_equal(&call.digest, is_read_only).await?
         {
-            return Ok(self.waiter(equal, None));
+            return Ok(waiter);
         }
         if !self.records.contains(&key)? {
             // Before the record exists, so that no equal call finds it without its caller.
@@ -197,6 +211,7 @@ impl KeptContext {
             expires_at: began_at.plus(UNCLAIMED_FOR_MAX),
             stage: Stage::Pending,
             is_delivered: false,
+            precedes_change: false,
         };
         (identity, call)
     }
@@ -207,14 +222,15 @@ impl KeptContext {
         Waiter {
             here: Arc::clone(&self.here),
             caller,
+            outdated: None,
         }
     }
 
-    /// The oldest call with this digest that may be joined.
-    async fn find_equal(&self, digest: &str) -> Result<Option<LongCallId>, KeptError> {
+    /// Joins the oldest call with this digest that may be joined.
+    async fn join_equal(&self, digest: &str, is_read_only: bool) -> Result<Option<Waiter>, KeptError> {
         let prefix = format!("undelivered/{digest}/");
         let ids: Vec<LongCallId> = self.calls_at(&prefix, None)?.iter().map(|call| call.id).collect();
-        let mut presences = self.presences(&ids).await;
+        let (mut presences, changed) = tokio::join!(self.presences(&ids), self.unwritten_changes(&ids));
         let is_waiting = presences.values().any(|presence| presence.has_original_caller);
         if is_waiting && !presences.values().any(|presence| presence.lets_join()) {
             tokio::time::sleep(GRACE).await;
@@ -224,10 +240,27 @@ impl KeptContext {
         if presences.is_empty() {
             return Ok(None);
         }
-        // A node forgets a delivery when it has written it, which may have been just before it answered.
+        // A node forgets a delivery or a change when it has written it, which may have been just before it answered.
         self.linearize().await?;
-        let mut undelivered = self.calls_at(&prefix, None)?.into_iter().map(|call| call.id);
-        Ok(undelivered.find(|id| presences.contains_key(id)))
+        for mut call in self.calls_at(&prefix, None)? {
+            if !presences.contains_key(&call.id) {
+                continue;
+            }
+            if changed.contains(&call.id) {
+                call.note_change();
+            }
+            let outdated = call.outdated(now());
+            if outdated.is_none() || !is_read_only {
+                let mut waiter = self.waiter(call.id, None);
+                waiter.outdated = outdated;
+                return Ok(Some(waiter));
+            }
+            // No equal call will fetch this result, so it must not count among the caller's unread ones.
+            if call.has_ended() {
+                self.deliver(call.id);
+            }
+        }
+        Ok(None)
     }
 
     /// Checks the limits for the call `id`, whose caller is registered.

@@ -7,16 +7,20 @@
 //! # Layout
 //! - here: [`KeptHandle`], which reads, lists and cancels; `record`: the record and its states, pure
 //! - `callers`: beginning and joining a call; `run`: the changes of its runner; `outcome`: the file with its result
+//! - `changes`: later changes of the caller, which make a result out of date; `questions`: those of the server, for a later caller
 //! - `presence`: the callers and runners on each node; `copies`: the second copy of each file
 //! - `upkeep`: the actor, which handles deliveries, lost runners and expired records
 //!
-//! State: replicated (tree `kept_results`, which a restore leaves as it is). Files are on two nodes. Callers and progress are cached.
+//! State: replicated (tree `kept_results`, which a restore leaves as it is). Files are on two nodes. Callers, progress and questions are
+//! cached.
 
 mod callers;
+mod changes;
 mod copies;
 mod error;
 mod outcome;
 mod presence;
+mod questions;
 mod record;
 mod run;
 #[cfg(test)]
@@ -45,7 +49,8 @@ use troupe_store::{BlobId, RecordBatch, ReplicatedTree, Store, StoreError, Versi
 pub use callers::Waiter;
 pub use error::KeptError;
 pub use outcome::Outcome;
-pub use record::{KeptCall, KeptResult, Stage};
+pub use presence::OpenQuestion;
+pub use record::{KeptCall, KeptResult, Outdated, Stage};
 pub use run::Run;
 
 use crate::{PolicyHandle, now};
@@ -87,6 +92,7 @@ struct KeptContext {
     policy: PolicyHandle,
     settings: KeptSettings,
     here: Arc<Mutex<presence::Here>>,
+    open: changes::OpenCalls,
     /// The number of results that guards keep.
     large_results: AtomicUsize,
     /// The number of undelivered long calls, and the size of their results, at the last search for expired ones.
@@ -148,6 +154,7 @@ pub fn actor(
     let context = Arc::new(KeptContext {
         store: store.clone(),
         large_results: AtomicUsize::new(index.count("large/")?),
+        open: changes::OpenCalls::new(records.follow()),
         records,
         index,
         here: presence::shared(&cluster),
@@ -163,7 +170,10 @@ pub fn actor(
         fetch: OnceLock::new(),
         on_orphan: OnceLock::new(),
     });
+    context.load_open_calls()?;
+    changes::serve(&context);
     copies::serve(&context);
+    questions::serve(&context);
     let child = upkeep::child(system, path, Arc::clone(&context));
     Ok((KeptHandle { context }, child))
 }

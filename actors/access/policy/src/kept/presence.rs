@@ -7,8 +7,13 @@ use std::time::Duration;
 use bytes::Bytes;
 use futures::future::{BoxFuture, join_all};
 use parking_lot::Mutex;
+use serde::de::DeserializeOwned;
+use serde::{Deserialize, Serialize};
+use tokio::sync::oneshot;
 use troupe_cluster::dispatcher::{decode, encode};
 use troupe_cluster::{ClusterHandle, EntityContext, ObserveTopic};
+use troupe_protocol::cluster::ClusterFormat;
+use troupe_protocol::jsonrpc::RawReply;
 use troupe_protocol::long_call::{CallProgress, LongCallId};
 use troupe_runtime::Deadline;
 use troupe_store::BlobId;
@@ -28,6 +33,24 @@ pub(super) struct Caller {
     pub original: Option<String>,
 }
 
+/// A request of a server to the client of a long call, such as `elicitation/create`. Pinned.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub struct OpenQuestion {
+    /// Random, so that an answer fits no other question.
+    pub number: u64,
+    pub method: String,
+    pub(super) params: Option<String>,
+}
+
+/// A question that a runner on this node holds.
+#[derive(Debug)]
+pub(super) struct HeldQuestion {
+    pub call: LongCallId,
+    pub may_belong_to_others: bool,
+    pub question: OpenQuestion,
+    pub answer_to: oneshot::Sender<RawReply>,
+}
+
 #[derive(Debug, Default)]
 pub(super) struct Here {
     pub callers: Vec<Caller>,
@@ -37,6 +60,10 @@ pub(super) struct Here {
     pub ending: HashMap<LongCallId, Option<(BlobId, Bytes)>>,
     /// Deliveries that are not written yet.
     pub delivered: HashSet<LongCallId>,
+    /// Calls that precede a change of their caller, although the record may not say so yet.
+    pub changed: HashSet<LongCallId>,
+    /// Oldest first.
+    pub questions: Vec<HeldQuestion>,
 }
 
 impl Here {
@@ -76,28 +103,39 @@ impl KeptContext {
     /// What all nodes know about these calls. The callers of a node that does not answer count as having left.
     pub(super) async fn presences(&self, ids: &[LongCallId]) -> HashMap<LongCallId, Presence> {
         let mut all: HashMap<LongCallId, Presence> = HashMap::new();
-        if ids.is_empty() {
-            return all;
-        }
-        let (membership, inquiry) = (self.cluster.membership(), ids.to_vec());
-        let deadline = Deadline::within(self.cluster.with_stall(ANSWERED_WITHIN));
-        let mut asked = Vec::new();
-        for node in membership.members.keys().copied() {
-            if node != self.cluster.node_id() && membership.is_alive(node) {
-                asked.push(
-                    self.cluster
-                        .ask_node::<_, Vec<Presence>>(node, TOPIC, &inquiry, deadline),
-                );
-            }
-        }
-        let answers = join_all(asked).await;
+        let answers: Vec<Vec<Presence>> = self.ask_others(TOPIC, ClusterFormat::V1, ids).await;
         let own = self.here.lock().presences(ids);
-        for answer in answers.into_iter().flatten().chain([own]) {
+        for answer in answers.into_iter().chain([own]) {
             for (id, presence) in ids.iter().zip(answer) {
                 let known = all.remove(id).unwrap_or_default();
                 all.insert(*id, known.and(presence));
             }
         }
         all
+    }
+
+    /// Asks the other nodes that are up and have this format about these calls. Returns the answers that arrive in time.
+    pub(super) async fn ask_others<A: DeserializeOwned>(
+        &self,
+        topic: ObserveTopic,
+        format: ClusterFormat,
+        ids: &[LongCallId],
+    ) -> Vec<A> {
+        if ids.is_empty() {
+            return Vec::new();
+        }
+        let membership = self.cluster.membership();
+        let inquiry = ids.to_vec();
+        let deadline = Deadline::within(self.cluster.with_stall(ANSWERED_WITHIN));
+        let mut asked = Vec::new();
+        for (node, member) in &membership.members {
+            if *node != self.cluster.node_id() && membership.is_alive(*node) && member.format() >= format {
+                asked.push(
+                    self.cluster
+                        .ask_node::<_, A>(*node, topic.clone(), &inquiry, deadline),
+                );
+            }
+        }
+        join_all(asked).await.into_iter().flatten().collect()
     }
 }

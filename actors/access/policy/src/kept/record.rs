@@ -14,6 +14,8 @@ use troupe_protocol::time::Timestamp;
 
 /// How long a guard's result, or a delivered one, can be read.
 pub(super) const READABLE_FOR: Duration = Duration::from_secs(50 * 60);
+/// For how long after its end the result of a long call may pass for that of an equal call.
+pub(super) const CURRENT_FOR: Duration = Duration::from_secs(3 * 60);
 
 /// The record of a kept result.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
@@ -64,6 +66,18 @@ pub struct KeptCall {
     pub stage: Stage,
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_delivered: bool,
+    /// Whether the caller has made a change at the server since this call was sent. Written from format 5 on.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub precedes_change: bool,
+}
+
+/// Why the result of a long call must not pass for that of an equal call.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Outdated {
+    /// The call ended more than a few minutes ago.
+    ByAge,
+    /// The caller has made a change at the server since the call was sent.
+    ByChange,
 }
 
 /// How far a long call is.
@@ -155,6 +169,26 @@ impl KeptCall {
         matches!(self.stage, Stage::Pending | Stage::WaitingForApproval { .. })
     }
 
+    /// Whether the server may have received the call.
+    pub fn may_be_sent(&self) -> bool {
+        matches!(self.stage, Stage::Running | Stage::Ended { was_sent: true, .. })
+    }
+
+    pub(super) fn outdated(&self, now: Timestamp) -> Option<Outdated> {
+        if self.precedes_change {
+            return Some(Outdated::ByChange);
+        }
+        match self.stage {
+            Stage::Ended { at, .. } if at.plus(CURRENT_FOR) < now => Some(Outdated::ByAge),
+            _ => None,
+        }
+    }
+
+    /// Whether the record has to note a change that the caller makes now. A call that is not sent yet will see that change.
+    pub(super) fn awaits_changes(&self) -> bool {
+        self.may_be_sent() && !self.is_delivered && !self.precedes_change
+    }
+
     /// Whether the call waits for a node to claim it. Any caller that waits for the call may start it.
     pub fn needs_runner(&self) -> bool {
         self.is_pending() && self.runner.is_none()
@@ -215,6 +249,15 @@ impl KeptCall {
         let applies = self.runner == Some(runner) && !self.has_ended();
         if applies {
             self.stage = stage;
+            self.precedes_change = false;
+        }
+        applies
+    }
+
+    pub(super) fn note_change(&mut self) -> bool {
+        let applies = self.awaits_changes();
+        if applies {
+            self.precedes_change = true;
         }
         applies
     }

@@ -20,7 +20,7 @@ const PROGRESS_CHARS_MAX: usize = 200;
 /// a new runner.
 #[derive(Debug)]
 pub struct Run {
-    kept: KeptHandle,
+    pub(super) kept: KeptHandle,
     id: LongCallId,
 }
 
@@ -90,7 +90,12 @@ impl Run {
     /// # Errors
     /// [`KeptError::Taken`] if the call was cancelled or has another runner; or the write is not taken.
     pub async fn start(&self) -> Result<(), KeptError> {
-        self.advance(Stage::Running).await
+        self.advance(Stage::Running).await?;
+        // The caller's next change may pass through any node, which has to know this call by then.
+        let context = &self.kept.context;
+        context.refresh_open_calls();
+        context.store.show_everywhere().await;
+        Ok(())
     }
 
     async fn advance(&self, stage: Stage) -> Result<(), KeptError> {

@@ -7,7 +7,7 @@ use tempfile::TempDir;
 use troupe_cluster::pinned::Pinned;
 use troupe_cluster::testkit::{Net, alone};
 use troupe_outbound::UpstreamError;
-use troupe_protocol::access::{KeyId, Role};
+use troupe_protocol::access::{KeyId, Role, ToolAnnotations};
 use troupe_protocol::call_approval::ApprovalId;
 use troupe_protocol::error::Code;
 use troupe_protocol::jsonrpc::RawReply;
@@ -59,6 +59,15 @@ impl Bed {
     }
 
     async fn begin(&self, key: u128, arguments: &str) -> Result<Waiter, UpstreamError> {
+        self.begin_with(key, arguments, ToolAnnotations::UNKNOWN).await
+    }
+
+    async fn begin_with(
+        &self,
+        key: u128,
+        arguments: &str,
+        annotations: ToolAnnotations,
+    ) -> Result<Waiter, UpstreamError> {
         let params =
             RawValue::from_string(format!(r#"{{"name":"export","arguments":{arguments}}}"#)).unwrap();
         let (caller, server) = (principal(key), ServerName::new("crm").unwrap());
@@ -69,6 +78,10 @@ impl Bed {
             method::TOOLS_CALL,
             Some(&params),
         );
+        let request = CallContext {
+            annotations,
+            ..request
+        };
         self.kept.begin(&request, None, None).await
     }
 
@@ -113,6 +126,9 @@ fn messages_are_pinned() {
         .with::<Vec<Presence>>("answer")
         .with::<String>("file_to_copy")
         .with::<bool>("is_copied")
+        .with::<Vec<LongCallId>>("changed_calls")
+        .with::<questions::Inquiry>("question_inquiry")
+        .with::<Vec<OpenQuestion>>("open_questions")
         .check();
 }
 
@@ -135,6 +151,54 @@ async fn an_equal_call_joins_until_the_result_is_delivered() {
     bed.kept.context.write_delivery(id).await;
     assert!(bed.kept.get(id, None).await.unwrap().is_delivered);
     assert!(bed.reply(id).await.is_ok());
+}
+
+#[tokio::test]
+async fn a_result_is_out_of_date_after_a_few_minutes() {
+    let bed = Bed::new(DAY).await;
+    let id = bed.ended("{}", 1).await;
+    let read = async || bed.begin_with(1, "{}", ToolAnnotations::READ).await.unwrap();
+    assert_eq!(read().await.id(), id);
+    assert_eq!(bed.begin(1, "{}").await.unwrap().outdated(), None);
+
+    let long_ago = Timestamp::from_unix_ms(now().unix_ms() - 4 * 60_000);
+    let end_earlier = |call: &mut KeptCall| {
+        call.end(LongCallState::Succeeded, long_ago, DAY);
+        true
+    };
+    bed.kept.context.change(id, None, end_earlier).await.unwrap();
+    let joined = bed.begin(1, "{}").await.unwrap();
+    assert_eq!(joined.id(), id);
+    assert_eq!(joined.outdated(), Some(Outdated::ByAge));
+    assert!(read().await.is_original());
+}
+
+#[tokio::test]
+async fn a_change_concerns_only_sent_calls_of_its_caller_and_counts_without_a_majority() {
+    let bed = Bed::new(DAY).await;
+    let server = ServerName::new("crm").unwrap();
+    let run = bed.claimed("{}").await;
+    bed.kept.context.refresh_open_calls();
+    assert!(bed.kept.open_calls(&server, &principal(1)).is_empty());
+
+    run.start().await.unwrap();
+    let other_server = ServerName::new("mail").unwrap();
+    assert!(bed.kept.open_calls(&other_server, &principal(1)).is_empty());
+    assert!(bed.kept.open_calls(&server, &principal(2)).is_empty());
+    let open = bed.kept.open_calls(&server, &principal(1));
+    assert_eq!(open, [run.id()]);
+
+    let stores = [bed.kept.context.store.clone()];
+    let log = join(&stores);
+    log.refuse(Some(|| WriteError::NoQuorum {
+        reason: "no leader".to_owned(),
+    }));
+    bed.kept.note_change(&open).await;
+    log.refuse(None);
+    assert!(bed.kept.open_calls(&server, &principal(1)).is_empty());
+    let joined = bed.begin(1, "{}").await.unwrap();
+    part(&stores);
+    assert_eq!(joined.outdated(), Some(Outdated::ByChange));
 }
 
 #[tokio::test]
@@ -362,6 +426,7 @@ impl Model {
             expires_at: Timestamp::default(),
             stage: Stage::Pending,
             is_delivered: false,
+            precedes_change: false,
         });
     }
 

@@ -1,4 +1,5 @@
-//! The actor of kept results: it copies files, writes deliveries, settles the calls of lost runners, and removes what has expired.
+//! The actor of kept results: it copies files, writes deliveries and changes, settles the calls of lost runners, and removes what has
+//! expired.
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
@@ -60,6 +61,7 @@ impl Actor for Kept {
         let nudges = nudge(changes, ctx.mailbox().clone(), || KeptMessage::CatchUp);
         ctx.spawn("follow the kept results", nudges);
         ctx.spawn("write deliveries", Arc::clone(&self.context).keep_delivering());
+        ctx.spawn("write changes", Arc::clone(&self.context).keep_writing_changes());
         ctx.spawn("settle long calls", Arc::clone(&self.context).keep_settling());
         ctx.spawn(
             "remove expired results",
@@ -89,9 +91,10 @@ impl Actor for Kept {
 }
 
 impl Kept {
-    /// Counts the results of guards, and copies the results whose copy belongs on this node.
+    /// Updates the open calls, counts the results of guards, and copies the results whose copy belongs on this node.
     fn take(&self, changed: &TreeChange, ctx: &Context<Self>) -> Result<(), StoreError> {
         let context = Arc::clone(&self.context);
+        context.refresh_open_calls();
         context
             .large_results
             .store(context.index.count("large/")?, Relaxed);
@@ -185,6 +188,14 @@ impl KeptContext {
     pub(super) async fn write_delivery(&self, id: LongCallId) {
         if self.change(id, None, |call| call.deliver(now())).await.is_ok() {
             self.here.lock().delivered.remove(&id);
+        }
+    }
+
+    async fn keep_writing_changes(self: Arc<Self>) {
+        loop {
+            sleep(SETTLE_EVERY).await;
+            let ids: Vec<LongCallId> = self.here.lock().changed.iter().copied().collect();
+            join_all(ids.into_iter().map(|id| self.write_change(id))).await;
         }
     }
 

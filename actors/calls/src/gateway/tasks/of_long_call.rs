@@ -17,6 +17,7 @@ use troupe_protocol::server::ServerName;
 use super::{CALL_TIME_MAX, exposed, mapping};
 use crate::answer::Answer;
 use crate::gateway::aggregate::with_member;
+use crate::gateway::long_calls::questions::input_requests;
 use crate::gateway::refusal::{CHECK_FIRST, Refusal};
 use crate::gateway::{ClientRequest, Gateway, call_tool};
 use crate::translation::bridge;
@@ -107,7 +108,17 @@ impl Gateway {
             return Err(Refusal::NeedsTasks);
         }
         if requested == method::TASKS_RESULT && outcome.is_none() {
-            (call, outcome) = self.wait_for(call.id, request, CALL_TIME_MAX).await?;
+            let task_id = call.id.to_string();
+            let of_task = |params: &RawValue| mapping::related(params, &task_id);
+            (call, outcome) = self
+                .wait_and_ask(call.id, request, CALL_TIME_MAX, &of_task)
+                .await?;
+        }
+        let mut questions = Vec::new();
+        if outcome.is_none() && requested == method::TASKS_UPDATE {
+            self.take_answers(call.id, request).await;
+        } else if outcome.is_none() && requested == method::TASKS_GET {
+            questions = self.open_questions(call.id, request).await;
         }
         let carries_outcome = matches!(
             (era, requested),
@@ -131,7 +142,10 @@ impl Gateway {
         }
         let answer = outcome.map(|outcome| self.answer_of(request, &call.server, outcome));
         let garbled = || Refusal::of_protocol(&call.server, "the result of the tool is not an object");
-        let task = task_of(&call, answer.as_ref());
+        let mut task = task_of(&call, answer.as_ref());
+        if !questions.is_empty() {
+            task["status"] = "input_required".into();
+        }
         let result = match (era, requested, answer) {
             (_, method::TASKS_RESULT, None) => {
                 return Err(Refusal::too_late(&call.server, requested, CALL_TIME_MAX));
@@ -147,10 +161,12 @@ impl Gateway {
                 )));
             }
             (Era::Legacy, ..) => to_raw_value(&task).ok(),
+            (_, method::TASKS_GET, None) if !questions.is_empty() => {
+                asking_modern(&task, &input_requests(&questions))
+            }
             (_, method::TASKS_GET, answer) => {
                 for_modern(&task, answer.filter(|_| call.state != LongCallState::Cancelled))
             }
-            // A long call requests no input, so there is nothing to update.
             _ => mapping::raw("{}"),
         };
         let result = result.ok_or_else(garbled)?;
@@ -243,6 +259,13 @@ pub(super) fn task_of(call: &LongCall, answer: Option<&Answer>) -> Value {
     task["lastUpdatedAt"] = json!(call.ended_at.unwrap_or(call.began_at));
     task["ttl"] = json!(call.expires_at.map(|at| at.unix_ms() - call.began_at.unix_ms()));
     task
+}
+
+/// The task with the open questions of its server.
+fn asking_modern(task: &Value, requests: &str) -> Option<Box<RawValue>> {
+    let task = to_raw_value(task).ok()?;
+    let requests = mapping::raw(requests)?;
+    mapping::modern(&task, &[("inputRequests", &*requests)])
 }
 
 /// The task with its result or error, if it has one.

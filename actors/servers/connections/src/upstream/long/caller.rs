@@ -4,19 +4,21 @@ use std::time::Duration;
 
 use serde_json::value::RawValue;
 use tokio::time::{Instant, sleep, sleep_until, timeout_at};
-use troupe_outbound::UpstreamError;
+use troupe_outbound::{EarlierCall, UpstreamError};
 use troupe_policy::guards::with_notice;
-use troupe_policy::kept::{KeptCall, KeptHandle, Outcome, Stage};
+use troupe_policy::kept::{KeptCall, KeptHandle, Outcome, Outdated, Stage, Waiter};
 use troupe_policy::{CallContext, early};
+use troupe_protocol::access::ToolAnnotations;
 use troupe_protocol::error::{Code, Coded};
 use troupe_protocol::jsonrpc::RawReply;
 use troupe_protocol::jsonrpc::edit::{self, ObjectEdits};
-use troupe_protocol::long_call::{LongCallId, LongCallState};
+use troupe_protocol::long_call::{LongCall, LongCallId, LongCallState};
 use troupe_protocol::mcp::{Era, ListKind, method, wants_input};
+use troupe_protocol::time::Timestamp;
 use troupe_runtime::{Deadline, OpaqueArc};
 
 use super::runner::dispatch;
-use super::{Order, READ_WITHIN, RunnerEnd, TIMEOUT, denied};
+use super::{Order, READ_WITHIN, RunnerEnd, TIMEOUT, denied, questions};
 use crate::upstream::call::connection_key::ConnectionKey;
 use crate::upstream::call::connection_pool::UpstreamConnectionPool;
 use crate::upstream::call::handle::{Target, UpstreamHandle, UpstreamsHandle};
@@ -127,29 +129,35 @@ impl Caller<'_> {
         loop {
             let knows_id = chosen_id.is_some();
             let waiter = self
-                .kept
-                .begin(&self.request, registered_at, chosen_id.take())
+                .begin(registered_at, chosen_id.take())
                 .await
                 .inspect_err(|error| self.pool.gate.end_early(&self.request, error.code()))?;
             // The runner counts the call by its real end.
             early::set_counted(true);
             let id = waiter.id();
-            let is_earlier = !knows_id && !waiter.is_original() && self.kept.get(id, None).await?.has_ended();
+            let has_joined = !knows_id && !waiter.is_original();
+            let is_earlier = has_joined && self.kept.get(id, None).await?.has_ended();
+            // The first caller gets its questions directly from the runner.
+            let client = if waiter.is_original() {
+                None
+            } else {
+                self.options.questions.as_ref()
+            };
             let runner_end = tokio::select! {
                 biased;
                 ended = self.ended(id) => ended?,
                 () = self.time_to_answer(id) => RunnerEnd::Done,
+                never = questions::put_to_client(self.kept, id, client) => match never {},
             };
             let call = self.kept.get(id, None).await?;
+            if let Some(outdated) = waiter.outdated()
+                && has_or_awaits_reply(&call)
+            {
+                return Err(self.refuse_outdated(&call, outdated).await);
+            }
             let is_refused = matches!(call.stage, Stage::Ended { was_sent: false, .. });
             if !call.has_ended() || (self.options.answers_at_once && !is_refused) {
-                let upstreams = UpstreamsHandle {
-                    connection_pool: self.pool.clone(),
-                    source: self.options.source.clone(),
-                };
-                let shown = upstreams
-                    .show_long_call(self.kept, &call, self.request.principal)
-                    .await;
+                let shown = self.shown(&call).await;
                 // Clients do not fetch the result of a failed task, so every repeat would get the same task.
                 if is_earlier && call.state() != LongCallState::Succeeded {
                     self.kept.deliver(id);
@@ -162,14 +170,61 @@ impl Caller<'_> {
                 if is_refused && call.state() == LongCallState::Failed && waiter.is_original() && !knows_id {
                     self.kept.discard(id).await;
                 }
-                return match is_earlier {
-                    true => reply.map(|reply| with_notice(reply, earlier_call_notice(&call))),
-                    false => reply,
-                };
+                if has_joined {
+                    return reply.map(|reply| with_notice(reply, earlier_call_notice(&call)));
+                }
+                return reply;
             }
             losses += 1;
             self.kept.deliver(id);
         }
+    }
+
+    /// Begins or joins the call. Whether the tool is read-only matters only if an equal call is out of date, and is looked up only then.
+    async fn begin(
+        &self,
+        registered_at: Option<Timestamp>,
+        id: Option<LongCallId>,
+    ) -> Result<Waiter, UpstreamError> {
+        let waiter = self.kept.begin(&self.request, registered_at, id).await?;
+        if waiter.outdated().is_none() || !self.upstream.is_read_only(&self.request.subject()).await {
+            return Ok(waiter);
+        }
+        drop(waiter);
+        let read = CallContext {
+            annotations: ToolAnnotations::READ,
+            ..self.request
+        };
+        self.kept.begin(&read, registered_at, id).await
+    }
+
+    async fn shown(&self, call: &KeptCall) -> LongCall {
+        let upstreams = UpstreamsHandle {
+            connection_pool: self.pool.clone(),
+            source: self.options.source.clone(),
+        };
+        upstreams
+            .show_long_call(self.kept, call, self.request.principal)
+            .await
+    }
+
+    /// The error in place of a result that is out of date. Only after the end of the call does it make the next equal call a new one:
+    /// until then, clients repeat the call to wait for it.
+    async fn refuse_outdated(&self, call: &KeptCall, outdated: Outdated) -> UpstreamError {
+        let shown = self.shown(call).await;
+        if call.has_ended() {
+            self.kept.deliver(call.id);
+        }
+        UpstreamError::EarlierCall(Box::new(EarlierCall {
+            id: shown.id,
+            server: shown.server,
+            tool: shown.tool,
+            began_at: shown.began_at,
+            ended_at: shown.ended_at,
+            has_failed: shown.state == LongCallState::Failed,
+            precedes_change: outdated == Outdated::ByChange,
+            progress: shown.progress.as_ref().map(ToString::to_string),
+        }))
     }
 
     /// Waits until the call has ended, and gives it to a runner whenever it needs one. The leader does that for a call that waits for
@@ -312,11 +367,17 @@ impl Caller<'_> {
     }
 }
 
-/// For a caller that joins a call after its end: the result may be hours old.
+/// Whether the outcome is, or may become, a reply of the server. Any other outcome says by itself what has become of the call.
+fn has_or_awaits_reply(call: &KeptCall) -> bool {
+    call.may_be_sent() && !matches!(call.state(), LongCallState::Unknown | LongCallState::Cancelled)
+}
+
+/// For a caller that has joined a call: it may have meant to run the tool a second time.
 fn earlier_call_notice(call: &KeptCall) -> String {
-    let ended_at = call.shown().ended_at.unwrap_or(call.began_at);
+    let began_at = call.began_at;
+    let ended_at = call.shown().ended_at.unwrap_or(began_at);
     format!(
-        "Troupe returned the result of your earlier call with the same arguments, which ended at {ended_at}. \
-         Calling again runs the tool again."
+        "Troupe returned the result of your earlier call with the same arguments, which ended at {ended_at}. That call \
+         began at {began_at}, and the tool was not run a second time. Calling again runs the tool again."
     )
 }

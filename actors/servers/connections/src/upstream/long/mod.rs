@@ -7,16 +7,19 @@
 //! # Layout
 //! - here: reading, listing and cancelling
 //! - `caller`: the request that waits; `order`: what a runner needs to know; `runner`: the call itself, and the actor with its task
+//! - `changes`: calls that make a result out of date; `questions`: those that the server asks after the first caller has left
 
 mod caller;
+mod changes;
 mod order;
+mod questions;
 mod runner;
 
 use std::time::Duration;
 
 use troupe_outbound::UpstreamError;
 use troupe_policy::CallContext;
-use troupe_policy::kept::{KeptCall, KeptError, KeptHandle, Outcome, Stage};
+use troupe_policy::kept::{KeptCall, KeptError, KeptHandle, Outcome};
 use troupe_protocol::access::Principal;
 use troupe_protocol::error::Code;
 use troupe_protocol::long_call::{LongCall, LongCallId};
@@ -202,14 +205,16 @@ impl UpstreamsHandle {
         } else {
             self.gate().check_again(&request)
         };
-        decided.map_err(|denial| match call.stage {
-            Stage::Running | Stage::Ended { was_sent: true, .. } => UpstreamError::Withheld {
+        decided.map_err(|denial| {
+            if !call.may_be_sent() {
+                return denied(&request, denial.reason);
+            }
+            UpstreamError::Withheld {
                 server: call.server.clone(),
                 what: call.tool.clone(),
                 reason: denial.reason,
                 code: Code::AccessDenied,
-            },
-            _ => denied(&request, denial.reason),
+            }
         })
     }
 }

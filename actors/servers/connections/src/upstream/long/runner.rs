@@ -21,12 +21,12 @@ use troupe_protocol::mcp::{Era, method};
 use troupe_protocol::retry::Backoff;
 use troupe_runtime::{Actor, ActorError, Context, Deadline, OpaqueArc};
 
-use super::{Order, RunnerEnd};
+use super::{Order, RunnerEnd, questions};
 use crate::upstream::call::calls::next_call_id;
 use crate::upstream::call::connection_pool::UpstreamConnectionPool;
 use crate::upstream::messages::CallOptions;
 use crate::upstream::placed;
-use crate::upstream::to_client::questions::QuestionsTo;
+use crate::upstream::to_client::questions::{Question, QuestionsTo};
 use crate::upstream::transport::frame;
 
 /// Capacity of the queue of one call's notifications.
@@ -422,11 +422,20 @@ impl Runner {
         Ok(())
     }
 
+    /// Returns the receiver of the questions that the server asks after the first caller has left; `None` if they are refused.
+    pub fn late_questions(&self, options: &mut CallOptions) -> Option<mpsc::Receiver<Question>> {
+        if !self.run.can_hold_questions() {
+            return None;
+        }
+        options.questions.as_mut().map(QuestionsTo::keep_for_later)
+    }
+
     /// Sends the request, and ends it when the call is cancelled. A missing response becomes an unknown outcome.
     pub async fn send(
         &self,
         request: &CallContext<'_>,
         sending: impl Future<Output = Result<RawReply, UpstreamError>>,
+        late_questions: Option<mpsc::Receiver<Question>>,
     ) -> Result<RawReply, UpstreamError> {
         let server = request.server.clone();
         let reply = tokio::select! {
@@ -435,6 +444,7 @@ impl Runner {
                 return Err(UpstreamError::Cancelled { server, method: request.method.to_owned() });
             }
             reply = sending => reply,
+            never = questions::hold(&self.run, late_questions) => match never {},
         };
         let reason = match reply {
             Err(UpstreamError::Died {

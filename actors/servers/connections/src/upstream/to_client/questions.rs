@@ -27,6 +27,8 @@ pub struct QuestionsTo {
     /// What the client can answer; other questions are not forwarded.
     profile: Profile,
     sender: mpsc::Sender<Question>,
+    /// Takes the questions of a long call whose first caller has left.
+    later: Option<mpsc::Sender<Question>>,
     open: Arc<OpenQuestions>,
     screen: Option<Arc<Screen>>,
 }
@@ -49,6 +51,7 @@ impl QuestionsTo {
         let to = Self {
             profile,
             sender,
+            later: None,
             open,
             screen: None,
         };
@@ -59,6 +62,13 @@ impl QuestionsTo {
     pub(in crate::upstream) fn through(self, screen: Screen) -> Self {
         let screen = Some(Arc::new(screen));
         Self { screen, ..self }
+    }
+
+    /// Returns the receiver of the questions that arrive after the client has left.
+    pub(in crate::upstream) fn keep_for_later(&mut self) -> mpsc::Receiver<Question> {
+        let (later, questions) = mpsc::channel(QUESTIONS_WAITING_MAX);
+        self.later = Some(later);
+        questions
     }
 
     /// What the client can answer.
@@ -91,7 +101,7 @@ impl QuestionsTo {
 
     /// Sends a question to a client through the first of its calls that accepts it, but never twice through the same
     /// call. The question may belong to each of these calls, so all of them wait for the answer. Returns the question
-    /// if no call accepts it.
+    /// if no call accepts it, and no long call keeps it for a later caller.
     pub(in crate::upstream) fn put_to_first(
         calls: &[(u64, Self)],
         mut question: Question,
@@ -111,6 +121,19 @@ impl QuestionsTo {
             match call.sender.try_send(question) {
                 Ok(()) => return Ok(()),
                 Err(refused) => question = refused.into_inner(),
+            }
+        }
+        for (_, call) in calls {
+            // Another client has other roots.
+            if let Some(later) = &call.later
+                && call.sender.is_closed()
+                && question.method != method::ROOTS_LIST
+            {
+                question.routing.through = Some(PutThrough::new(&call.open));
+                match later.try_send(question) {
+                    Ok(()) => return Ok(()),
+                    Err(refused) => question = refused.into_inner(),
+                }
             }
         }
         question.routing.waiting.clear();
@@ -284,7 +307,8 @@ impl Question {
                 jsonrpc::code::METHOD_NOT_FOUND,
                 &format!(
                     "method not found: this client does not support {method}. To tell the server what each client \
-                     supports, run `troupe server set {name} --process-per-capabilities`"
+                     supports, run `troupe server set {name} --generation modern` if it has MCP 2026-07-28, or else \
+                     `troupe server set {name} --process-per-capabilities`"
                 ),
             ),
             Unattributed::NoCall => self.refused("no client has a running call"),
@@ -292,7 +316,7 @@ impl Question {
             Unattributed::SeveralCallers =>                 self.refused(&format!(
                     "several clients have running calls, and the request does not name its call. To give \
                      each client its own process, run `troupe server set {name} --sharing per_session`; for one per user, \
-                     `--sharing per_principal`"
+                     `--sharing per_principal`. With `--generation modern`, a server of MCP 2026-07-28 names the call"
                 )),
         };
         self.send(line);

@@ -86,7 +86,7 @@ impl UpstreamHandle {
         runner: Option<&Runner>,
     ) -> Result<RawReply, UpstreamError> {
         let Some(principal) = options.principal.clone() else {
-            return self.request_directly(method, params, options).await;
+            return self.request_directly(method, params.as_deref(), options).await;
         };
         let (gate, deadline) = (self.gate(), options.deadline);
         // Moved, not cloned: only the gate and the guards read them.
@@ -167,7 +167,7 @@ impl UpstreamHandle {
     async fn send(
         &self,
         request: &CallContext<'_>,
-        options: CallOptions,
+        mut options: CallOptions,
         permit: &mut CallPermit,
         runner: Option<&Runner>,
     ) -> Result<RawReply, UpstreamError> {
@@ -178,10 +178,12 @@ impl UpstreamHandle {
         let guards = self.gate().guards().filter(|_| !request.is_forwarding());
         let screen = guards.and_then(|guards| guards.screen(request));
         let deadline = options.deadline;
+        // Only the server's questions wait for a later caller. The form of an approval does not, because approvers can decide without it.
+        let late_questions = runner.and_then(|runner| runner.late_questions(&mut options));
         let forwarding = pin!(self.forward_screened(request, options, screen));
         let sending = async {
             match runner {
-                Some(runner) => Box::pin(runner.send(request, forwarding)).await,
+                Some(runner) => Box::pin(runner.send(request, forwarding, late_questions)).await,
                 None => forwarding.await,
             }
         };

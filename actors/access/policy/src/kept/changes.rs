@@ -1,0 +1,214 @@
+//! Changes that a caller makes at a server after a long call was sent there. They make the result of that call out of date.
+//!
+//! Each node has the open calls in memory, so a caller without one reads and writes nothing. The node through which a change passes marks
+//! the records before it sends the change. Without a majority, or while a member has format 4, the mark stays in that node's memory until
+//! it can be written. So a call that is about to join another one also asks the nodes.
+
+use std::collections::{HashMap, HashSet};
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Duration;
+
+use bytes::Bytes;
+use futures::future::{BoxFuture, join_all};
+use parking_lot::{Mutex, RwLock};
+use troupe_cluster::dispatcher::{decode, encode};
+use troupe_cluster::{EntityContext, ObserveTopic, ServiceError};
+use troupe_protocol::access::Principal;
+use troupe_protocol::cluster::ClusterFormat;
+use troupe_protocol::long_call::{LongCallId, LongCallState};
+use troupe_protocol::server::ServerName;
+use troupe_protocol::time::Timestamp;
+use troupe_store::{StoreError, TreeChange, TreeFeed};
+
+use super::record::{CURRENT_FOR, KeptCall, KeptResult, Stage};
+use super::{KeptContext, KeptHandle, now};
+
+/// Asks a node which of these calls have a mark that it has not written yet.
+const TOPIC: ObserveTopic = ObserveTopic::new("long_call_changes");
+/// How long a change waits for its marks. After that, they are written in the background.
+const WRITTEN_WITHIN: Duration = Duration::from_secs(1);
+
+/// The open calls of one caller at one server, each with the time from which its age alone makes it out of date.
+type CallsOfCaller = HashMap<LongCallId, Option<Timestamp>>;
+
+/// The long calls whose records [await changes](KeptCall::awaits_changes).
+pub(super) struct OpenCalls {
+    is_empty: AtomicBool,
+    /// By server, and by the identity of the caller.
+    calls: RwLock<HashMap<ServerName, HashMap<String, CallsOfCaller>>>,
+    /// Locked while records are read, which no call must wait for.
+    follower: Mutex<Follower>,
+}
+
+struct Follower {
+    feed: TreeFeed,
+    /// The keys of each call in [`OpenCalls::calls`], for the time when its record is gone.
+    places: HashMap<LongCallId, (ServerName, String)>,
+}
+
+impl OpenCalls {
+    pub fn new(feed: TreeFeed) -> Self {
+        Self {
+            is_empty: AtomicBool::new(true),
+            calls: RwLock::default(),
+            follower: Mutex::new(Follower {
+                feed,
+                places: HashMap::new(),
+            }),
+        }
+    }
+
+    /// Adds, updates or removes a call, as its record demands.
+    fn update(&self, follower: &mut Follower, id: LongCallId, record: Option<KeptResult>) {
+        let mut calls = self.calls.write();
+        if let Some((server, identity)) = follower.places.remove(&id)
+            && let Some(callers) = calls.get_mut(&server)
+            && let Some(of_caller) = callers.get_mut(&identity)
+        {
+            of_caller.remove(&id);
+            if of_caller.is_empty() {
+                callers.remove(&identity);
+            }
+            if callers.is_empty() {
+                calls.remove(&server);
+            }
+        }
+        if let Some(record) = record
+            && let Some(call) = record.call.filter(KeptCall::awaits_changes)
+        {
+            let callers = calls.entry(record.server.clone()).or_default();
+            let of_caller = callers.entry(record.identity.clone()).or_default();
+            of_caller.insert(id, current_until(&call));
+            follower.places.insert(id, (record.server, record.identity));
+        }
+        self.is_empty.store(calls.is_empty(), Ordering::Release);
+    }
+}
+
+fn current_until(call: &KeptCall) -> Option<Timestamp> {
+    match call.stage {
+        // A runner that was only cut off replaces an unknown outcome, with a new end.
+        Stage::Ended { state, at, .. } if state != LongCallState::Unknown => Some(at.plus(CURRENT_FOR)),
+        _ => None,
+    }
+}
+
+/// Answers other nodes, and lets them wait until this node knows their calls.
+pub(super) fn serve(context: &Arc<KeptContext>) {
+    let here = Arc::clone(&context.here);
+    let answer = move |inquiry: Bytes, _: EntityContext| -> BoxFuture<'static, Result<Bytes, ServiceError>> {
+        let here = Arc::clone(&here);
+        Box::pin(async move {
+            let mut ids: Vec<LongCallId> = decode(&inquiry)?;
+            ids.retain(|id| here.lock().changed.contains(id));
+            encode(&ids)
+        })
+    };
+    context.cluster.observe(TOPIC, Arc::new(answer));
+    // The cluster holds the function, and the context holds the cluster.
+    let weak = Arc::downgrade(context);
+    let refresh = move || -> BoxFuture<'static, ()> {
+        let context = weak.upgrade();
+        Box::pin(async move {
+            if let Some(context) = context {
+                context.refresh_open_calls();
+            }
+        })
+    };
+    context.cluster.refresh_with(Arc::new(refresh));
+}
+
+impl KeptHandle {
+    /// The long calls that a change of this caller at this server would make out of date. Reads only memory.
+    pub fn open_calls(&self, server: &ServerName, principal: &Principal) -> Vec<LongCallId> {
+        let context = &self.context;
+        let mut ids = Vec::new();
+        if context.open.is_empty.load(Ordering::Acquire) {
+            return ids;
+        }
+        if let Some(callers) = context.open.calls.read().get(server)
+            && let Some(calls) = callers.get(&context.policy.load().caller(principal).identity())
+        {
+            for (id, current_until) in calls {
+                if current_until.is_none_or(|until| now() <= until) {
+                    ids.push(*id);
+                }
+            }
+        }
+        ids.retain(|id| !context.here.lock().changed.contains(id));
+        ids
+    }
+
+    /// Notes that the caller of these [open calls](Self::open_calls) is about to make a change at their server.
+    pub async fn note_change(&self, ids: &[LongCallId]) {
+        let context = &self.context;
+        context.here.lock().changed.extend(ids);
+        let writes = ids.iter().map(|id| context.write_change(*id));
+        // The actor repeats writes that fail.
+        let _ = tokio::time::timeout(WRITTEN_WITHIN, join_all(writes)).await;
+    }
+}
+
+impl KeptContext {
+    /// Brings the open calls up to date with the records that this node has applied.
+    pub(super) fn refresh_open_calls(&self) {
+        let mut follower = self.open.follower.lock();
+        if let Some(changed) = follower.feed.drain()
+            && let Err(error) = self.read_open_calls(&mut follower, &changed)
+        {
+            tracing::warn!(%error, "cannot read the records of long calls");
+        }
+    }
+
+    /// Reads the open calls from all records.
+    pub(super) fn load_open_calls(&self) -> Result<(), StoreError> {
+        self.read_open_calls(&mut self.open.follower.lock(), &TreeChange::Everything)
+    }
+
+    fn read_open_calls(&self, follower: &mut Follower, changed: &TreeChange) -> Result<(), StoreError> {
+        let mut ids: HashSet<LongCallId> = HashSet::new();
+        match changed {
+            TreeChange::Keys(keys) => {
+                ids.extend(
+                    keys.iter()
+                        .filter_map(|record| record.key.parse::<LongCallId>().ok()),
+                );
+            }
+            TreeChange::Everything => {
+                ids.extend(follower.places.keys());
+                ids.extend(self.calls_at("undelivered/", None)?.iter().map(|call| call.id));
+            }
+        }
+        // A record that cannot be read must not hide the others.
+        let mut read = Ok(());
+        for id in ids {
+            match self.records.get(&id.to_string()) {
+                Ok(record) => self.open.update(follower, id, record),
+                Err(error) => read = Err(error),
+            }
+        }
+        read
+    }
+
+    /// Moves a mark from this node's memory to the record, if the cluster takes it.
+    pub(super) async fn write_change(&self, id: LongCallId) {
+        let is_settled = if self.cluster.membership().format() >= ClusterFormat::V5 {
+            self.change(id, None, KeptCall::note_change).await.is_ok()
+        } else {
+            !self.open.follower.lock().places.contains_key(&id)
+        };
+        if is_settled {
+            self.here.lock().changed.remove(&id);
+        }
+    }
+
+    /// Those of these calls for which a node has a mark that it has not written yet.
+    pub(super) async fn unwritten_changes(&self, ids: &[LongCallId]) -> HashSet<LongCallId> {
+        let answers: Vec<Vec<LongCallId>> = self.ask_others(TOPIC, ClusterFormat::V5, ids).await;
+        let mut changed: HashSet<LongCallId> = answers.into_iter().flatten().collect();
+        let here = self.here.lock();
+        changed.extend(ids.iter().filter(|id| here.changed.contains(id)));
+        changed
+    }
+}

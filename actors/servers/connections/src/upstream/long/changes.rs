@@ -1,0 +1,53 @@
+//! Calls of tools that are not read-only make the results of their caller's open long calls at that server out of date.
+
+use std::time::Duration;
+
+use serde_json::value::RawValue;
+use troupe_protocol::access::{ToolAnnotation, ToolAnnotations};
+use troupe_protocol::long_call::LongCallId;
+use troupe_protocol::mcp::{ListKind, method};
+use troupe_runtime::Deadline;
+
+use crate::upstream::call::handle::UpstreamHandle;
+use crate::upstream::messages::CallOptions;
+use crate::upstream::transport::frame;
+
+/// How long a call waits for the list of tools, which is usually cached.
+const LISTED_WITHIN: Duration = Duration::from_secs(2);
+
+impl UpstreamHandle {
+    /// The other long calls that this request makes out of date if it changes something. Reads only memory.
+    pub(in crate::upstream) fn open_long_calls(
+        &self,
+        requested: &str,
+        options: &CallOptions,
+    ) -> Vec<LongCallId> {
+        if requested != method::TOOLS_CALL {
+            return Vec::new();
+        }
+        let (Some(kept), Some(principal)) = (self.gate().kept(), &options.principal) else {
+            return Vec::new();
+        };
+        let mut open = kept.open_calls(self.name(), principal);
+        open.retain(|id| Some(*id) != options.long_call);
+        open
+    }
+
+    /// Marks these [open calls](Self::open_long_calls), unless the called tool is read-only. Precedes the sending of the call.
+    pub(in crate::upstream) async fn note_change(&self, params: Option<&RawValue>, open: Vec<LongCallId>) {
+        let tool = frame::name_of(method::TOOLS_CALL, params).map(String::from);
+        if let Some(kept) = self.gate().kept()
+            && !self.is_read_only(&tool.unwrap_or_default()).await
+        {
+            kept.note_change(&open).await;
+        }
+    }
+
+    /// Whether the server lists the tool as read-only. Without a list, no tool is.
+    pub(super) async fn is_read_only(&self, tool: &str) -> bool {
+        let listing = self.list_as_given(ListKind::Tools, Deadline::within(LISTED_WITHIN));
+        let tools = listing.await.unwrap_or_default();
+        let listed = tools.iter().find(|listed| listed.name == tool);
+        listed.is_some_and(|listed| ToolAnnotations::of_tool(&listed.raw).has(ToolAnnotation::ReadOnly))
+    }
+}
