@@ -1,12 +1,14 @@
 //! `troupe stop`: sends SIGTERM to the node of a data folder, and waits until the node has ended. It needs neither a key nor a
-//! port that responds.
+//! port that responds, except to name long calls or to wait for them.
 //!
 //! The system reuses process IDs, and a killed node leaves its ID in the folder. So the command signals only a process that
 //! holds the lock of the folder.
 //!
 //! # Layout
 //! - here: the command; `process`: what the system says about the lock and the process
+//! - `long_calls`: those that the stop would interrupt
 
+mod long_calls;
 mod process;
 
 use std::{
@@ -40,6 +42,10 @@ pub struct StopArgs {
     /// Maximum time to wait for the node, in seconds. After this time, the command fails and the node continues to stop.
     #[arg(long, value_name = "SECONDS", default_value_t = 60)]
     timeout: u32,
+    /// First wait until no long call runs on the node, at most for this time [default: 3600]. If one still runs then, the command
+    /// fails and the node keeps running.
+    #[arg(long, value_name = "SECONDS", num_args = 0..=1, default_missing_value = "3600")]
+    wait_for_long_calls: Option<u32>,
 }
 
 /// The content of [`NODE_FILE`], with the mark that this command adds.
@@ -68,6 +74,20 @@ pub async fn run(target: &Target, args: StopArgs, output: Output) -> Result<Exit
             folder.display()
         )));
     };
+    let is_stopping = find(&folder, pid)?.node.is_stopping;
+    let mut interrupted = Vec::new();
+    if !is_stopping {
+        let of_folder = Target {
+            data: Some(folder.clone()),
+            ..target.clone()
+        };
+        match args.wait_for_long_calls {
+            Some(seconds) => {
+                long_calls::wait(&of_folder, Duration::from_secs(seconds.into()), output).await?
+            }
+            None => interrupted = long_calls::announce(&of_folder, output).await,
+        }
+    }
     let process = signal(&folder, pid, output)?;
     let deadline = Instant::now() + Duration::from_secs(args.timeout.into());
     loop {
@@ -94,7 +114,8 @@ pub async fn run(target: &Target, args: StopArgs, output: Output) -> Result<Exit
         tokio::time::sleep(POLL_INTERVAL).await;
     }
     let data = folder.display().to_string();
-    output.show(json!({ "pid": pid, "data": data }), |_: Value| {
+    let stopped = json!({ "pid": pid, "data": data, "long_calls": interrupted });
+    output.show(stopped, |_: Value| {
         format!("stopped the node with the data folder {data}")
     })?;
     Ok(ExitCode::SUCCESS)
@@ -115,8 +136,16 @@ fn data_folder(target: &Target, settings_file: Option<PathBuf>) -> Result<PathBu
     client::data_folder(target)
 }
 
-/// Asks the holder of the folder's lock to stop, if it is a node that this command may stop.
-fn signal(folder: &Path, pid: u32, output: Output) -> Result<Process, CliError> {
+/// A node that this command may stop.
+struct FoundNode {
+    process: Process,
+    /// [`NODE_FILE`], which is locked until it is dropped.
+    file: File,
+    node: RunningNode,
+}
+
+/// The holder of the folder's lock, if it is a node that this command may stop.
+fn find(folder: &Path, pid: u32) -> Result<FoundNode, CliError> {
     let failed = |error: io::Error| failed(folder, &error);
     let data = folder.display();
     let Some(process) = Process::with_lock(pid, folder).map_err(failed)? else {
@@ -141,17 +170,27 @@ fn signal(folder: &Path, pid: u32, output: Output) -> Result<Process, CliError> 
     // Of two commands at the same time, only one sends the signal.
     file.lock().map_err(failed)?;
     let node: Option<RunningNode> = serde_json::from_reader(io::BufReader::new(&file)).ok();
-    let mut node = node.filter(|node| node.file.pid == pid).ok_or_else(not_up)?;
+    let node = node.filter(|node| node.file.pid == pid).ok_or_else(not_up)?;
     if let Some(command) = process.command_of_service() {
         return Err(CliError::Failed(format!(
             "the node runs as a service, which systemd would start again; stop the service with: {command}"
         )));
     }
+    Ok(FoundNode { process, file, node })
+}
+
+/// Asks the node to stop, unless it is stopping.
+fn signal(folder: &Path, pid: u32, output: Output) -> Result<Process, CliError> {
+    let FoundNode {
+        process,
+        file,
+        mut node,
+    } = find(folder, pid)?;
     if node.is_stopping {
         output.note(&format!("the node (process {pid}) is already stopping"));
         return Ok(process);
     }
-    process.terminate().map_err(failed)?;
+    process.terminate().map_err(|error| failed(folder, &error))?;
     node.is_stopping = true;
     // The new text covers the old one. A full disk must not fail the command.
     let _ = file.write_all_at(json!(node).to_string().as_bytes(), 0);

@@ -1,5 +1,7 @@
 //! Planned stops of a node or a server during a long call.
 
+use std::time::Duration;
+
 use troupe_tests::Cluster;
 use troupe_tests::cluster::SETTLED_WITHIN;
 
@@ -32,7 +34,13 @@ async fn a_drain_names_running_calls_and_a_stop_makes_them_unknown() {
 
     office.ledger.release("ended");
     ada.wait_state(office.runner, &ended, "succeeded").await;
-    let stopped = office.cluster.nodes[office.runner].stop(SETTLED_WITHIN).await;
+    let stopping = office.cluster.nodes[office.runner].cli(&["stop"]).await;
+    let note = &stopping.stderr;
+    assert_eq!(stopping.code, Some(0), "{note}");
+    assert!(note.contains(&cut) && !note.contains(&ended), "{note}");
+    let stopped = office.cluster.nodes[office.runner]
+        .wait_exit(SETTLED_WITHIN)
+        .await;
     assert_eq!(stopped, Some(0));
     for node in [office.entry, office.third] {
         let read = ada.read(node, &cut).await;
@@ -40,6 +48,40 @@ async fn a_drain_names_running_calls_and_a_stop_makes_them_unknown() {
         assert_booked(&ada.read(node, &ended).await, "ended");
     }
     assert_eq!(office.ledger.booked("cut"), 1);
+}
+
+#[tokio::test]
+async fn a_stop_can_wait_for_the_long_calls_of_its_node() {
+    let Some(mut office) = Office::start().await else {
+        return;
+    };
+    let ada = office.person("ada").await;
+    let id = ada.begin(office.entry, BOOK, &held("awaited")).await;
+    office.ledger.wait("booked", "awaited", 1).await;
+    let runner = &office.cluster.nodes[office.runner];
+    let error = runner.cli(&["stop", "--wait-for-long-calls", "0"]).await.failed();
+    assert!(
+        error.contains("was not stopped") && error.contains(&id),
+        "{error}"
+    );
+    assert_eq!(ada.state(office.runner, &id).await, "running");
+
+    // The call came through this node, but does not need it.
+    let entry = &mut office.cluster.nodes[office.entry];
+    entry.cli(&["stop", "--wait-for-long-calls", "0"]).await.ok();
+    assert_eq!(entry.wait_exit(SETTLED_WITHIN).await, Some(0));
+    entry.start_again().await;
+    office.cluster.wait_settled().await;
+
+    let runner = &office.cluster.nodes[office.runner];
+    let release = async {
+        tokio::time::sleep(Duration::from_secs(2)).await;
+        office.ledger.release("awaited");
+    };
+    let (stopped, ()) = tokio::join!(runner.cli(&["stop", "--wait-for-long-calls"]), release);
+    assert!(stopped.stderr.contains(&id), "{stopped:?}");
+    stopped.ok();
+    assert_booked(&ada.read(office.third, &id).await, "awaited");
 }
 
 #[tokio::test]
