@@ -79,12 +79,20 @@ async fn scale() {
     })
     .await;
     publish(3);
-    for node in [4, 3] {
+    // A removed node runs for ten more seconds, and its command waits for that. The next removal need not.
+    let cluster = &scene.cluster;
+    let remove = async |node: usize| {
         let name = Cluster::name(node);
-        scene.cluster.nodes[node]
-            .cli(&["node", "remove", &name])
-            .await
-            .ok();
+        cluster.nodes[node].cli(&["node", "remove", &name]).await.ok();
+    };
+    tokio::join!(remove(4), async {
+        eventually("the first removal", SETTLED_WITHIN, async || {
+            (members(&cluster.try_status(3).await?) == 4).then_some(())
+        })
+        .await;
+        remove(3).await;
+    });
+    for node in [4, 3] {
         scene.cluster.nodes[node].wait_exit(STOPPED_WITHIN).await;
     }
     let mut removed = scene.cluster.nodes.split_off(3);
