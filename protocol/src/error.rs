@@ -240,7 +240,7 @@ codes! {
         "Connect the account under My accounts in the web UI, or with `troupe account connect NAME`.";
     StillRunning = 3020, 504, "call still running",
         "The call has not ended yet, and continues without its caller.",
-        "Get the result with the ID in the error message, or repeat the call with the same arguments. The server receives the call only once.";
+        "Get the result with the ID in the error message, or repeat the call with the same arguments. A repeat runs the tool again only if one of your clients has received the outcome, the outcome has expired, or the tool is read-only and the result is out of date.";
     CallOutcomeUnknown = 3021, 502, "outcome unknown",
         "The node that ran the call failed after the call was sent. The call may or may not have taken effect.",
         "Check at the server whether the call took effect before you repeat it.";
@@ -253,6 +253,9 @@ codes! {
     CallResultLost = 3024, 502, "result not available",
         "The server completed the call, but Troupe could not store the result, or no node with the result is reachable.",
         "If a node is down, read the result again when the node is back. A repeated call takes effect a second time.";
+    CallResultOutdated = 3025, 409, "result of an earlier call",
+        "The tool was not run again. An equal long call has an unread result, but it ended more than three minutes ago, or began before a later change of the caller at that server.",
+        "Get that result with the ID in the error message. The next equal call runs the tool again.";
 
     Unauthenticated = 4001, 401, "authentication required",
         "The request has no API key, or the key is unknown or revoked.",

@@ -216,6 +216,9 @@ pub struct ProcessInfo {
     /// Whether the server has asked for roots that no client could give it.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub asks_for_roots: bool,
+    /// Whether a call has failed because the process uses the legacy generation.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub needs_modern_era: bool,
 }
 
 impl ProcessInfo {

@@ -35,6 +35,8 @@ pub fn open(store: &Store) -> Result<(), StoreError> {
     troupe_catalog::open_trees(store);
     troupe_cluster::open_trees(store)?;
     troupe_connections::upstream::open_trees(store);
+    troupe_connections::upstream::StoredLists::open_tree(store);
+    troupe_connections::upstream::StoredSessions::open_tree(store);
     conversation::storage::ConversationTrees::open(store)?;
     documents::open_trees(store)?;
     erasure::open_trees(store);

@@ -130,10 +130,7 @@ fn instructions(
         };
         let view = registry.view();
         let introduced = view.enabled().filter_map(|entry| {
-            let info = upstreams.info(&entry.name)?;
-            let shown = upstreams
-                .gate()
-                .shown_instructions(&entry.name, info.instructions.as_deref());
+            let shown = upstreams.instructions(&entry.name);
             ServerInstructions::of(entry.name.as_str(), shown.as_deref())
         });
         longer_than_share(introduced.collect())

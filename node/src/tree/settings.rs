@@ -12,7 +12,8 @@ use troupe_config::{ClusterConfig, Config, ConfigError, OauthConfig, read_key_fi
 use troupe_connections::health::HealthSettings;
 use troupe_connections::upstream::orphans::OrphanGuard;
 use troupe_connections::upstream::{
-    Installations, PackageLocks, ProcessLimits, ServerFiles, ServerSource, TokenExchange, UpstreamSettings,
+    Installations, PackageLocks, ProcessLimits, ServerFiles, ServerSource, StoredLists, StoredSessions,
+    TokenExchange, UpstreamSettings,
 };
 use troupe_edge_api::rest::access::accounts::CALLBACK_PATH;
 use troupe_identity::issuer::{IssuerSettings, OwnClient, Provider};
@@ -143,6 +144,8 @@ pub fn upstreams(
     config: &Config,
     data: &Path,
     package_locks: PackageLocks,
+    stored_lists: StoredLists,
+    sessions: StoredSessions,
     servers: Arc<dyn ServerSource>,
 ) -> UpstreamSettings {
     let settings = &config.upstream;
@@ -168,6 +171,8 @@ pub fn upstreams(
         orphan_guard: orphan_guard(data),
         installations: Arc::new(Installations::new(data)),
         package_locks: Some(Arc::new(package_locks)),
+        stored_lists: Some(Arc::new(stored_lists)),
+        stored_sessions: Some(Arc::new(sessions)),
         server_files: Some(Arc::new(ServerFiles::new(
             data,
             Launcher::new(OWN_PROGRAM.into(), data, settings.sandbox_proxy),

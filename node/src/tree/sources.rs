@@ -9,7 +9,7 @@ use troupe_adapters::openapi::{DocumentError, Documents};
 use troupe_connections::upstream::{
     RegisteredServer, SecretChange, SecretFailure, SecretSource, ServerChange, ServerSource,
 };
-use troupe_outbound::{ConnectOptions, KeptFiles};
+use troupe_outbound::{ConnectOptions, EraPolicy, KeptFiles};
 use troupe_protocol::{
     access::{SecretName, SecretTemplate},
     error::{Code, Coded},
@@ -104,6 +104,14 @@ impl ServerSource for RegisteredServers {
             .load()
             .entry(name.as_str())
             .is_some_and(|entry| entry.operation.has_one_process())
+    }
+
+    fn era_policy(&self, name: &ServerName) -> EraPolicy {
+        let view = self.0.load();
+        let entry = view.entry(name.as_str());
+        entry
+            .map(|entry| EraPolicy::of(&entry.operation))
+            .unwrap_or_default()
     }
 
     fn start_timeout(&self, name: &ServerName) -> Option<Duration> {

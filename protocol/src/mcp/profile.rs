@@ -45,10 +45,6 @@ impl Profile {
     /// The profile of a client without capabilities.
     pub const NONE: Self = Self(0, ExtensionSet::NONE);
 
-    /// Asks for the shared process in the modern era. No client has this profile, because context requires
-    /// sampling.
-    pub const MODERN_ERA: Self = Self(Self::SAMPLING_CONTEXT, ExtensionSet::NONE);
-
     const ELICITATION_FORM: u8 = 1;
     const ELICITATION_URL: u8 = 1 << 1;
     const SAMPLING: u8 = 1 << 2;

@@ -78,6 +78,9 @@ pub struct Operation {
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     #[cfg_attr(test, ts(as = "Option<bool>"))]
     pub process_per_capabilities: bool,
+    /// Generation of MCP in which the server is called. Absent for a URL without a choice, and for commands that release 0.4 or an earlier one stored.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub generation: Option<Generation>,
     /// Certificates in PEM format that are trusted for this server: of its authority, or its own.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub ca_certificate: Option<String>,
@@ -188,6 +191,31 @@ impl Sharing {
     pub fn is_shared(&self) -> bool {
         *self == Self::Shared
     }
+}
+
+/// Generation of MCP in which a server is called, if it has both.
+#[derive(
+    Debug,
+    Clone,
+    Copy,
+    PartialEq,
+    Eq,
+    Serialize,
+    Deserialize,
+    ToSchema,
+    strum::IntoStaticStr,
+    strum::EnumString,
+)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
+#[serde(rename_all = "snake_case")]
+#[strum(serialize_all = "snake_case")]
+pub enum Generation {
+    /// That of each client, if the server has a URL, is stateless or has a process for each session. Otherwise `legacy`.
+    Auto,
+    /// Up to 2025-11-25, where a tool asks its questions during the call.
+    Legacy,
+    /// From 2026-07-28, where a tool returns its questions as `input_required`.
+    Modern,
 }
 
 /// Accounts at a server that calls use.

@@ -22,6 +22,7 @@ mod operation;
 mod packages;
 mod placement;
 mod replicas;
+mod server_sessions;
 mod stalls;
 mod unknown_outcomes;
 mod withdrawals;

@@ -19,6 +19,7 @@ mod http_sse_2024_11_05;
 mod import;
 mod intranet;
 mod limits;
+mod lists;
 mod logins;
 mod matrix;
 mod oauth;

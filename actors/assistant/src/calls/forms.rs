@@ -120,10 +120,7 @@ impl CallWithForms<'_> {
         if !needs_it || !self.upstreams.is_shared_older_process(&self.upstream) {
             return None;
         }
-        let (server, principal) = (self.upstream.name(), self.options.principal.as_deref()?);
-        let newer = self
-            .upstreams
-            .in_newer_era(server, principal, self.options.deadline);
+        let newer = self.upstreams.in_newer_era(&self.upstream, self.options.deadline);
         newer.boxed().await
     }
 

@@ -20,7 +20,7 @@ use super::client_lists::ListClient;
 use super::exchange::NOTIFICATIONS_WAITING_MAX;
 use super::refusal::Refusal;
 use super::tasks::{self, exposed::AboutTask};
-use super::{Client, ClientRequest, Gateway, call_tool, note_log_level, owned, translate};
+use super::{Client, ClientRequest, Gateway, call_tool, note_log_level, owned, translate, unavailable};
 use crate::answer::Answer;
 use crate::translation::bridge;
 use crate::translation::exposed_list::ExposedList;
@@ -66,8 +66,13 @@ impl Gateway {
     /// A tool call: the name of the tool says which server is meant.
     async fn call_exposed(&self, request: ClientRequest) -> Result<Answer, Refusal> {
         let params = request.params.as_deref();
-        let called = name_in(params)?;
-        let (server, name) = self.resolve_tool(&request.client.principal, &called).await?;
+        let called = name_in(&request)?;
+        if called == unavailable::TOOL {
+            let servers = self.servers_from(&Position::default());
+            let whose = ListClient::of(&request);
+            return Ok(boxed(|| self.report_unavailable(servers, &whose, request.client.era)).await);
+        }
+        let (server, name) = self.resolve_called_tool(&request, &called).await?;
         let params = (name != called)
             .then(|| with_member(params, "name", json_string(&name)))
             .flatten();
@@ -77,7 +82,7 @@ impl Gateway {
     /// A prompt: its exposed name says which server is meant.
     async fn get_exposed_prompt(&self, request: ClientRequest) -> Result<Answer, Refusal> {
         let params = request.params.as_deref();
-        let exposed = name_in(params)?;
+        let exposed = name_in(&request)?;
         let unknown = || {
             let unknown = Refusal::UnknownPrompt(exposed.to_string());
             self.unresolved(&request.client.principal, &exposed, unknown)
@@ -99,7 +104,7 @@ impl Gateway {
         };
         let (server, uri) = match self.resolve_uri(&exposed) {
             Some(found) => found,
-            None => boxed(|| self.resource_of_interface(&request.client.principal, &exposed))
+            None => boxed(|| self.resource_of_interface(&request, &exposed))
                 .await
                 .ok_or_else(unknown)?,
         };
@@ -162,7 +167,7 @@ impl Gateway {
         exposed: impl Fn(&str) -> Option<String> + Send,
     ) -> Result<Answer, Refusal> {
         let request = ClientRequest {
-            params: changed.or(request.params),
+            params: changed.map(Into::into).or(request.params),
             ..request
         };
         if call_tool::is_wrapped(server, &request) {
@@ -175,7 +180,7 @@ impl Gateway {
             boxed(|| self.admit_in_script(call, &upstream, &request)).await?;
         }
         let (client_era, method) = (request.client.era, request.method.clone());
-        let may_begin = || tasks::may_tell_of_tasks(&method, &request.client, request.params.as_deref());
+        let may_begin = || tasks::may_tell_of_tasks(&method, &request.client, request.envelope());
         let may_tell_of_task = method.starts_with("tasks/") || may_begin();
         let info = upstream.info();
         let to_client = request.notifications.clone();
@@ -225,7 +230,7 @@ impl Gateway {
     }
 
     /// A server's list as clients of this generation are shown it.
-    fn exposed_listing(
+    pub(super) fn exposed_listing(
         &self,
         kind: ListKind,
         client: &Client,
@@ -305,16 +310,41 @@ impl Gateway {
             _ => self.listings(kind, &start, &ListClient::of(request)).await,
         };
         let ttl = merge::ttl(&listings);
-        let listings: Vec<Listing<ExposedList>> = listings
+        let mut listings: Vec<Listing<ExposedList>> = listings
             .into_iter()
             .map(|listing| self.exposed_listing(kind, &request.client, listing))
             .collect();
+        if kind == ListKind::Tools && start.server.is_empty() {
+            name_unavailable(&mut listings);
+        }
         let leads_to = |exposed: &str, server: &str| {
             names::split_name(exposed, |name| self.knows(name)).is_some_and(|(found, _)| found == server)
         };
         let page = merge::page(kind, &listings, &start, self.parts.limits.page, leads_to);
         Ok(listed(kind.method(), page, ttl, request.client.era))
     }
+}
+
+/// Adds the tool that names the missing servers, after the built-in tools.
+fn name_unavailable(listings: &mut Vec<Listing<ExposedList>>) {
+    let missing = listings.iter().filter(|listing| listing.items.is_err());
+    let servers: Vec<&str> = missing.map(|listing| &*listing.server).collect();
+    let Some(tool) = unavailable::tool(&servers) else {
+        return;
+    };
+    let mut bare = ExposedList::default();
+    if let Some(Listing {
+        server,
+        items: Ok(builtin),
+        ..
+    }) = listings.first()
+        && server.is_empty()
+    {
+        bare.items = builtin.items.clone();
+        listings.remove(0);
+    }
+    bare.items.push(tool);
+    listings.insert(0, Listing::of("", Ok(Arc::new(bare))));
 }
 
 /// A server's answer with its addresses as they are `exposed`.
@@ -341,8 +371,8 @@ pub(super) fn with_addresses(
 }
 
 /// The name of the tool or prompt that a request is about.
-fn name_in(params: Option<&RawValue>) -> Result<Cow<'_, str>, Refusal> {
-    let name = params.and_then(|params| edit::string_member(params, "name"));
+fn name_in(request: &ClientRequest) -> Result<Cow<'_, str>, Refusal> {
+    let name = request.envelope().name();
     name.ok_or_else(|| Refusal::InvalidParams("params.name is required and must be a string".to_owned()))
 }
 

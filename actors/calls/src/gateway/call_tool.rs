@@ -6,7 +6,7 @@ use serde::Deserialize;
 use serde_json::value::RawValue;
 use serde_json::{Value, json};
 use tokio::time::Instant;
-use troupe_connections::upstream::UpstreamHandle;
+use troupe_connections::upstream::{Params, UpstreamHandle};
 use troupe_outbound::UpstreamError;
 use troupe_policy::{early, guards};
 use troupe_protocol::access::Principal;
@@ -119,7 +119,7 @@ impl Gateway {
         let (server, params) = self
             .unwrapped(&request.client.principal, request.params.as_deref())
             .await?;
-        request.params = params;
+        request.params = params.map(Into::into);
         drop_arguments(&mut request);
         // Only `/mcp` leads to the tasks and resources of every server.
         let is_aggregate = request.endpoint == Endpoint::Aggregate;
@@ -200,7 +200,7 @@ impl Gateway {
     pub(super) async fn read_texts(
         &self,
         upstream: &UpstreamHandle,
-        params: &mut Option<Box<RawValue>>,
+        params: &mut Option<Params>,
     ) -> Option<()> {
         let [name, given] = edit::find(params.as_deref()?, ["name", "arguments"]);
         let name = string_of(name?)?.into_owned();
@@ -210,7 +210,7 @@ impl Gateway {
         let mut read = given.clone();
         arguments::read_texts(&mut read, &schema, &schema);
         if read != given {
-            *params = with_member(params.as_deref(), "arguments", read.to_string());
+            *params = with_member(params.as_deref(), "arguments", read.to_string()).map(Params::from);
         }
         Some(())
     }
@@ -232,8 +232,9 @@ pub(super) fn is_wrapped(server: &ServerName, request: &ClientRequest) -> bool {
 
 /// Whether this request to this server is a call of this built-in tool.
 pub(super) fn calls_builtin(server: &ServerName, request: &ClientRequest, tool: &str) -> bool {
-    let name = || edit::string_member(request.params.as_deref()?, "name");
-    server.is_builtin() && request.method == method::TOOLS_CALL && name().is_some_and(|name| name == tool)
+    server.is_builtin()
+        && request.method == method::TOOLS_CALL
+        && request.envelope().name().is_some_and(|name| name == tool)
 }
 
 /// Removes the arguments that the caller's client adds to every tool call.
@@ -249,7 +250,7 @@ pub(super) fn drop_arguments(request: &mut ClientRequest) {
     let params = request.params.as_deref();
     let kept = params.and_then(|params| edit::with_members(edit::member(params, "arguments")?, &edits));
     if let Some(changed) = kept.and_then(|kept| with_member(params, "arguments", kept)) {
-        request.params = Some(changed);
+        request.params = Some(changed.into());
     }
 }
 

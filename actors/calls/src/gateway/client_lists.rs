@@ -6,7 +6,7 @@
 
 use std::sync::Arc;
 
-use troupe_connections::upstream::{OnBehalfOf, Owner, UpstreamHandle};
+use troupe_connections::upstream::{FOR_LISTS, OnBehalfOf, Owner, UpstreamHandle};
 use troupe_outbound::UpstreamError;
 use troupe_protocol::access::Principal;
 use troupe_protocol::mcp::{Descriptor, Era, ListKind, Profile};
@@ -14,9 +14,6 @@ use troupe_protocol::server::Transport;
 use troupe_runtime::Deadline;
 
 use super::{ClientRequest, Gateway};
-
-/// The owner of sessions in which only lists are read.
-const FOR_LISTS: &str = "lists";
 
 /// The client for which lists are read.
 #[derive(Clone)]

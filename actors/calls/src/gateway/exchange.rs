@@ -17,7 +17,8 @@ use tokio::sync::mpsc;
 use tokio::time::Instant;
 use tokio_util::sync::{CancellationToken, DropGuard};
 use troupe_connections::upstream::{
-    CallOptions, CallTimeout, CallerId, OnBehalfOf, Owner, Question, QuestionsTo, UpstreamHandle,
+    CallOptions, CallTimeout, CallerId, Envelope, OnBehalfOf, Owner, Params, Question, QuestionsTo,
+    UpstreamHandle,
 };
 use troupe_outbound::ScriptHost;
 use troupe_policy::{CallContext, CallSource};
@@ -128,7 +129,7 @@ impl Gateway {
             boxed(|| self.learn_of_task(server, &client, params.as_deref())).await;
         }
         let params = match upstream.is_of_account() {
-            true => account_link::without_response(params),
+            true => account_link::without_response(params.map(Params::into_text)).map(Params::from),
             false => params,
         };
         let info = upstream.info();
@@ -137,7 +138,7 @@ impl Gateway {
         let becomes_task = is_long
             && hides_tasks
             && client.era == Era::Legacy
-            && tasks::takes_task(&client, params.as_deref());
+            && tasks::takes_task(&client, Envelope::of(params.as_ref()));
         let (client, params) = match hides_tasks {
             true => tasks::without_tasks(client, &method, params),
             false => (client, params),
@@ -166,7 +167,7 @@ impl Gateway {
             let own = pin!(upstreams.for_clients(upstream, &on_behalf_of, self.deadline(server)));
             upstream = upstreams.connecting(&call, own).await?;
         }
-        let tool = tool_of_possible_task(&method, &client, params.as_deref());
+        let tool = tool_of_possible_task(&method, &client, Envelope::of(params.as_ref()));
         let mut exchange = Exchange {
             server,
             upstream,
@@ -192,8 +193,8 @@ impl Gateway {
             becomes_task,
         };
         exchange.task_tool = self.check_task(&exchange, params.as_deref())?;
-        let may_tell_of_tasks =
-            client.era == server_era && tasks::may_tell_of_tasks(&method, &client, params.as_deref());
+        let may_tell_of_tasks = client.era == server_era
+            && tasks::may_tell_of_tasks(&method, &client, Envelope::of(params.as_ref()));
         let reply = tokio::select! {
             biased;
             // Otherwise the client would seem to wait, and its next equal call would run a second time.
@@ -212,7 +213,7 @@ impl Gateway {
         exchange: &Exchange<'_>,
         server_era: Era,
         session: Option<Arc<Session>>,
-        params: Option<Box<RawValue>>,
+        params: Option<Params>,
     ) -> Result<RawReply, Refusal> {
         match (exchange.client.era, server_era, session) {
             (Era::Legacy, Era::Modern, Some(session)) => {
@@ -220,13 +221,16 @@ impl Gateway {
                 if let Some(reply) = of_task.await {
                     return reply;
                 }
-                let reply = boxed(|| self.in_rounds(exchange, &session, params)).await?;
+                let reply =
+                    boxed(|| self.in_rounds(exchange, &session, params.map(Params::into_text))).await?;
                 Ok(with_tasks_of_tools(exchange, reply))
             }
             (Era::Legacy, Era::Legacy, Some(session)) if exchange.profile.can_be_asked() => {
                 boxed(|| self.with_questions(exchange, &session, params)).await
             }
-            (Era::Modern, Era::Legacy, _) => boxed(|| self.bridged(exchange, params)).await,
+            (Era::Modern, Era::Legacy, _) => {
+                boxed(|| self.bridged(exchange, params.map(Params::into_text))).await
+            }
             _ => self.plain(exchange, params).await,
         }
     }
@@ -252,13 +256,9 @@ impl Gateway {
     }
 
     /// Makes a request of whose client nothing can be asked, or need not be here.
-    async fn plain(
-        &self,
-        exchange: &Exchange<'_>,
-        params: Option<Box<RawValue>>,
-    ) -> Result<RawReply, Refusal> {
+    async fn plain(&self, exchange: &Exchange<'_>, params: Option<Params>) -> Result<RawReply, Refusal> {
         let options = exchange.options(exchange.notifications.cloned());
-        let reply = exchange.upstream.request(exchange.method, params, options);
+        let reply = exchange.upstream.request_with(exchange.method, params, options);
         Ok(reply.await?)
     }
 
@@ -270,7 +270,7 @@ impl Gateway {
         mut params: Option<Box<RawValue>>,
     ) -> Result<RawReply, Refusal> {
         let Some(to_client) = exchange.notifications else {
-            return self.plain(exchange, params).await;
+            return self.plain(exchange, params.map(Params::from)).await;
         };
         let server = exchange.server;
         params = bridge::with_log_level(params, session.log_level().as_str());
@@ -296,7 +296,7 @@ impl Gateway {
         &self,
         exchange: &Exchange<'_>,
         session: &Arc<Session>,
-        params: Option<Box<RawValue>>,
+        params: Option<Params>,
     ) -> Result<RawReply, Refusal> {
         let Some(to_client) = exchange.notifications else {
             return self.plain(exchange, params).await;
@@ -306,7 +306,7 @@ impl Gateway {
             questions: Some(to),
             ..exchange.options(Some(to_client.clone()))
         };
-        let mut request = pin!(exchange.upstream.request(exchange.method, params, options));
+        let mut request = pin!(exchange.upstream.request_with(exchange.method, params, options));
         // Cancelled when this call ends.
         let mut call_ended: Option<(CancellationToken, DropGuard)> = None;
         loop {
@@ -348,7 +348,7 @@ impl Gateway {
         // Only some clients want log messages, and a legacy server does not know which.
         let is_plain = !exchange.profile.can_be_asked() && exchange.notifications.is_none();
         if state.is_none() && (is_plain || !may_want_input(exchange.method)) {
-            return self.plain(exchange, params).await;
+            return self.plain(exchange, params.map(Params::from)).await;
         }
         let whose = Whose {
             principal: &exchange.client.principal,
@@ -413,7 +413,7 @@ async fn cancelled(token: Option<CancellationToken>) {
 }
 
 /// What a client can do for a legacy server during one request.
-fn profile_of(client: &Client, session: Option<&Session>, has_stream: bool) -> Profile {
+pub(super) fn profile_of(client: &Client, session: Option<&Session>, has_stream: bool) -> Profile {
     match session {
         Some(session) if has_stream => session.profile,
         // Without a stream, the client cannot be asked.
@@ -476,9 +476,9 @@ fn put(
 }
 
 /// The tool of a call that may become a task.
-fn tool_of_possible_task(method: &str, client: &Client, params: Option<&RawValue>) -> Option<String> {
-    if method != method::TOOLS_CALL || !tasks::may_tell_of_tasks(method, client, Some(params?)) {
+fn tool_of_possible_task(method: &str, client: &Client, envelope: Envelope<'_>) -> Option<String> {
+    if method != method::TOOLS_CALL || !tasks::may_tell_of_tasks(method, client, envelope) {
         return None;
     }
-    edit::string_member(params?, "name").map(Cow::into_owned)
+    envelope.name().map(Cow::into_owned)
 }

@@ -59,6 +59,7 @@ impl Gateway {
                 let view = self.parts.registry.view();
                 let shown = |server: &ServerName| self.shows(principal, server);
                 let enabled = || view.enabled().map(|entry| entry.name.clone()).filter(shown);
+                self.wait_for_new_servers(enabled().collect()).await;
                 let mut introduction = self.with_tasks(of_all(), enabled(), client);
                 self.add_what_servers_say(&mut introduction, enabled());
                 self.announce_skills(&mut introduction.capabilities, None, principal);
@@ -102,6 +103,20 @@ impl Gateway {
         introduction
     }
 
+    /// Waits for those of these servers of which nothing is known yet, as long as a list would. Clients read instructions only once.
+    async fn wait_for_new_servers(&self, servers: Vec<ServerName>) {
+        let upstreams = &self.parts.upstreams;
+        let mut unknown = Vec::new();
+        for server in servers {
+            if upstreams.info(&server).is_none() && upstreams.instructions(&server).is_none() {
+                unknown.push(server);
+            }
+        }
+        if !unknown.is_empty() {
+            Box::pin(self.listings_of(ListKind::Tools, unknown, None)).await;
+        }
+    }
+
     /// Adds the instructions of these servers, as far as they are known, and says whether any has interfaces (MCP Apps).
     fn add_what_servers_say(
         &self,
@@ -110,17 +125,12 @@ impl Gateway {
     ) {
         let mut of_servers = Vec::new();
         for server in servers {
-            let Some(info) = self.parts.upstreams.info(&server) else {
-                continue;
-            };
-            if let Some(apps) = info.capabilities["extensions"].get(extensions::APPS) {
+            if let Some(info) = self.parts.upstreams.info(&server)
+                && let Some(apps) = info.capabilities["extensions"].get(extensions::APPS)
+            {
                 introduction.capabilities["extensions"][extensions::APPS] = apps.clone();
             }
-            let shown = self
-                .parts
-                .upstreams
-                .gate()
-                .shown_instructions(&server, info.instructions.as_deref());
+            let shown = self.parts.upstreams.instructions(&server);
             of_servers.extend(ServerInstructions::of(server.as_str(), shown.as_deref()));
         }
         introduction.instructions = Some(instructions::of_aggregate(&of_servers));
@@ -195,11 +205,11 @@ impl Gateway {
             if !is_shown || !self.knows(behind.as_str()) {
                 continue;
             }
-            let Some(info) = self.parts.upstreams.info(&behind) else {
+            let shown = self.parts.upstreams.instructions(&behind);
+            if shown.is_none() && self.parts.upstreams.info(&behind).is_none() {
                 all.unknown.push(behind);
                 continue;
-            };
-            let shown = gate.shown_instructions(&behind, info.instructions.as_deref());
+            }
             // The guards of the virtual server apply, too.
             let shown = gate.shown_instructions(&server.name, shown.as_deref());
             if let Some(text) = shown.filter(|text| !text.trim().is_empty()) {

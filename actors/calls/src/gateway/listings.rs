@@ -1,10 +1,10 @@
 //! What each server has to offer, gathered for an aggregate list.
 //!
-//! No client waits longer than the limit. A list that is late is still read to its end, for the next request; until then,
-//! clients do not wait for it again. While a server moves to another node, clients get its [last known
-//! list](super::last_lists).
+//! No client waits longer than the limit. A server that is late, or moves to another node, is answered for by its stored list: a
+//! call would wait for it, too. Its list is still read to the end, and clients are notified if it differs from what they got. Until
+//! then, they do not wait for it again. A server that has failed, or has no stored list, is [named](super::unavailable).
 
-use std::collections::HashSet;
+use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -13,10 +13,10 @@ use futures::future::BoxFuture;
 use futures::stream::FuturesUnordered;
 use parking_lot::Mutex;
 use tokio::time::timeout_at;
-use troupe_connections::upstream::OnBehalfOf;
+use troupe_connections::upstream::{OnBehalfOf, is_same_list};
 use troupe_outbound::UpstreamError;
 use troupe_protocol::error::{Code, Coded};
-use troupe_protocol::mcp::{Descriptor, ListKind};
+use troupe_protocol::mcp::{Descriptor, ListKind, Profile};
 use troupe_protocol::server::name::BUILTIN_SERVER;
 use troupe_protocol::server::{Audience, ServerName};
 use troupe_protocol::upstream::UpstreamState;
@@ -30,35 +30,56 @@ use crate::translation::merge::{Listing, Missing, Position};
 const LIST_TIME_MAX: Duration = Duration::from_secs(60);
 
 type Items = Result<(Arc<Vec<Descriptor>>, Option<Duration>), Missing>;
+type Reads = FuturesUnordered<BoxFuture<'static, (ServerName, Items)>>;
 
-/// The lists that are still being read after a client stopped waiting for them. Cheap to clone.
+/// Identifies the requests that wait for the same answer.
+#[derive(Debug, Clone, PartialEq, Eq, Hash)]
+struct ReadKey {
+    server: ServerName,
+    kind: ListKind,
+    profile: Profile,
+    /// The identity of the principal, if principals have separate connections to the server.
+    owner: Option<String>,
+}
+
+/// The reads that continue after a client has stopped waiting for them. Cheap to clone.
 #[derive(Debug, Clone, Default)]
-pub(crate) struct LateLists(Arc<Mutex<HashSet<(ServerName, ListKind)>>>);
+pub(crate) struct OverdueReads(Arc<Mutex<HashSet<ReadKey>>>);
 
-impl LateLists {
-    fn contains(&self, server: &ServerName, kind: ListKind) -> bool {
-        self.0.lock().contains(&(server.clone(), kind))
-    }
+/// One of them, until it is dropped.
+struct OverdueRead {
+    key: ReadKey,
+    reads: OverdueReads,
+    /// What the client got instead; `None` if the server was missing.
+    served: Option<Arc<Vec<Descriptor>>>,
+}
 
-    fn begin(&self, server: &ServerName, kind: ListKind) -> LateList {
-        let key = (server.clone(), kind);
+impl OverdueReads {
+    fn begin(&self, key: ReadKey, served: &Items) -> OverdueRead {
         self.0.lock().insert(key.clone());
-        LateList {
+        OverdueRead {
             key,
-            lists: self.clone(),
+            reads: self.clone(),
+            served: served.as_ref().ok().map(|(items, _)| Arc::clone(items)),
         }
     }
 }
 
-/// One of them, until it is dropped.
-struct LateList {
-    key: (ServerName, ListKind),
-    lists: LateLists,
+impl OverdueRead {
+    /// Ends the read, and says whether its client got something else.
+    fn differs_from(self, answered: &Items) -> bool {
+        let served = self.served.as_deref().map(Vec::as_slice);
+        match (served, answered) {
+            (Some(served), Ok((items, _))) => !is_same_list(served, items),
+            (None, Err(_)) => false,
+            (Some(_), Err(_)) | (None, Ok(_)) => true,
+        }
+    }
 }
 
-impl Drop for LateList {
+impl Drop for OverdueRead {
     fn drop(&mut self) {
-        self.lists.0.lock().remove(&self.key);
+        self.reads.0.lock().remove(&self.key);
     }
 }
 
@@ -81,58 +102,77 @@ impl Gateway {
         servers: Vec<ServerName>,
         whose: Option<&ListClient>,
     ) -> Vec<Listing<Vec<Descriptor>>> {
-        let audience = whose.map_or(Audience::Others, |client| Audience::of(&client.principal));
+        let wait = self.parts.limits.list_wait;
         let mut listings = Vec::new();
-        let mut reading: FuturesUnordered<BoxFuture<'static, (ServerName, Items)>> = FuturesUnordered::new();
-        let mut awaited = HashSet::new();
-        let is_shown = |server: &ServerName| whose.is_none_or(|client| self.shows(&client.principal, server));
-        for server in servers.into_iter().filter(is_shown) {
-            match self.missing_for_now(&server, kind, audience) {
-                Some(items) => listings.push(listing(&server, items)),
-                None => {
-                    awaited.insert(server.clone());
-                    reading.push(Box::pin(self.clone().read(server, kind, whose.cloned())));
-                }
+        let mut asked = Vec::new();
+        for server in servers {
+            if whose.is_some_and(|client| !self.shows(&client.principal, &server)) {
+                continue;
+            }
+            if self.is_overdue(&server, kind, whose) {
+                let items = self.not_in_time(&server, kind, whose, wait).await;
+                listings.push(listing(&server, items));
+            } else {
+                asked.push(server);
             }
         }
-        let deadline = Deadline::within(self.parts.limits.list_wait);
-        while let Ok(Some((server, items))) = timeout_at(deadline.instant(), reading.next()).await {
+        listings.extend(self.ask_for_lists(kind, asked, whose, wait).await);
+        listings.sort_by(|a, b| a.server.cmp(&b.server));
+        listings
+    }
+
+    /// Asks all these servers, and waits so long for them. The client must have access to them.
+    pub(super) async fn ask_for_lists(
+        &self,
+        kind: ListKind,
+        servers: Vec<ServerName>,
+        whose: Option<&ListClient>,
+        wait: Duration,
+    ) -> Vec<Listing<Vec<Descriptor>>> {
+        let mut listings = Vec::new();
+        let mut reads = Reads::new();
+        let mut awaited = HashSet::new();
+        for server in servers {
+            awaited.insert(server.clone());
+            reads.push(Box::pin(self.clone().read(server, kind, whose.cloned())));
+        }
+        let deadline = Deadline::within(wait);
+        while let Ok(Some((server, items))) = timeout_at(deadline.instant(), reads.next()).await {
             awaited.remove(&server);
-            let items = items.or_else(|missing| self.unless_moving(&server, kind, missing));
             listings.push(listing(&server, items));
         }
-        listings.extend(
-            awaited
-                .iter()
-                .map(|server| listing(server, self.not_in_time(server, kind))),
-        );
-        self.read_to_the_end(kind, reading, awaited);
-        listings.sort_by(|a, b| a.server.cmp(&b.server));
+        let mut overdue = HashMap::new();
+        for server in awaited {
+            let items = self.not_in_time(&server, kind, whose, wait).await;
+            let key = self.read_key(&server, kind, whose);
+            overdue.insert(server.clone(), self.parts.overdue_reads.begin(key, &items));
+            listings.push(listing(&server, items));
+        }
+        if !overdue.is_empty() {
+            self.read_to_the_end(kind, reads, overdue);
+        }
         listings
     }
 
     fn read_to_the_end(
         &self,
         kind: ListKind,
-        mut reading: FuturesUnordered<BoxFuture<'static, (ServerName, Items)>>,
-        late: HashSet<ServerName>,
+        mut reads: Reads,
+        mut overdue: HashMap<ServerName, OverdueRead>,
     ) {
-        if late.is_empty() {
-            return;
-        }
-        let mut late: Vec<LateList> = late
-            .iter()
-            .map(|server| self.parts.late_lists.begin(server, kind))
-            .collect();
+        let upstreams = self.parts.upstreams.clone();
         self.parts.sessions.finish(Box::pin(async move {
-            while let Some((server, _kept_by_its_upstream)) = reading.next().await {
-                late.retain(|list| list.key.0 != server);
+            while let Some((server, items)) = reads.next().await {
+                let read = overdue.remove(&server);
+                if read.is_some_and(|read| read.differs_from(&items)) {
+                    upstreams.announce_list(&server, kind).await;
+                }
             }
         }));
     }
 
     /// The servers to ask: those enabled, and the built-in one.
-    fn servers_from(&self, start: &Position) -> Vec<ServerName> {
+    pub(super) fn servers_from(&self, start: &Position) -> Vec<ServerName> {
         let view = self.parts.registry.view();
         let enabled = view.enabled().map(|entry| entry.name.clone());
         let mut servers: Vec<ServerName> = enabled
@@ -144,22 +184,26 @@ impl Gateway {
         servers
     }
 
-    /// What clients get of a server that is not asked now: it is known to be down, or its list is being read already.
-    fn missing_for_now(&self, server: &ServerName, kind: ListKind, audience: Audience) -> Option<Items> {
-        if self.parts.late_lists.contains(server, kind) {
-            return Some(self.not_in_time(server, kind));
+    fn is_overdue(&self, server: &ServerName, kind: ListKind, whose: Option<&ListClient>) -> bool {
+        let overdue = self.parts.overdue_reads.0.lock();
+        // Nearly always empty: requests then need no key.
+        !overdue.is_empty() && overdue.contains(&self.read_key(server, kind, whose))
+    }
+
+    fn read_key(&self, server: &ServerName, kind: ListKind, whose: Option<&ListClient>) -> ReadKey {
+        let registered = self.parts.registry.load();
+        let is_shared = registered
+            .entry(server.as_str())
+            .is_none_or(|entry| entry.operation.sharing.is_shared() && entry.operation.accounts.are_shared());
+        let mut owner = None;
+        if !is_shared {
+            owner = whose.map(|client| client.principal.identity());
         }
-        match self.parts.upstreams.state(server, audience) {
-            // When the pause is over it is asked again, which starts the next attempt.
-            UpstreamState::Waiting {
-                reason,
-                attempts,
-                retry_in_ms,
-            } if attempts > 0 && retry_in_ms > 0 => Some(Err(Missing {
-                code: Code::UpstreamUnreachable,
-                reason,
-            })),
-            _ => None,
+        ReadKey {
+            server: server.clone(),
+            kind,
+            profile: whose.map_or(Profile::NONE, |client| client.profile),
+            owner,
         }
     }
 
@@ -169,51 +213,116 @@ impl Gateway {
         kind: ListKind,
         whose: Option<ListClient>,
     ) -> (ServerName, Items) {
-        let deadline = Deadline::within(LIST_TIME_MAX);
+        let whose = whose.as_ref();
         let upstreams = &self.parts.upstreams;
-        let reading = async {
-            if let Some(ListClient { principal, .. }) = &whose
-                && let Some(items) = upstreams
-                    .list_of_account(&server, principal, kind, deadline)
-                    .await?
-            {
-                return Ok(items);
+        let audience = whose.map_or(Audience::Others, |client| Audience::of(&client.principal));
+        // A server that has a stored list is asked even now: if it was connected a moment ago, the read waits as a call does.
+        if let Some(missing) = self.pausing(&server, audience)
+            && self.stored(&server, kind, whose).await.is_none()
+        {
+            return (server, Err(missing));
+        }
+        let error = match self.live_list(&server, kind, whose).await {
+            Ok(items) => {
+                let ttl = upstreams.list_ttl(&server, kind);
+                return (server, Ok((items, ttl)));
             }
-            let upstream = upstreams.get(&server, deadline).await?;
-            let items = upstream.list(kind, deadline).await?;
-            if !upstreams.list_is_private(&server, kind) {
-                let is_known = |server: &ServerName| self.knows(server.as_str());
-                self.parts.last_lists.keep(&server, kind, &items, is_known);
-            }
-            let Some(client) = &whose else {
-                return Ok(items);
-            };
-            if upstreams.has_personal_accounts(&server) {
-                return Ok(items);
-            }
-            if upstreams.list_is_private(&server, kind) {
-                let own = OnBehalfOf::principal(&client.principal);
-                let own = upstreams.for_clients(upstream, &own, deadline).await?;
-                return own.list(kind, deadline).await;
-            }
-            let own = self.own_list(&upstream, kind, client, deadline).await;
-            Ok(own.unwrap_or(items))
+            Err(error) => error,
         };
-        let items: Result<_, UpstreamError> = reading.await;
-        let audience = whose
-            .as_ref()
-            .map_or(Audience::Others, |client| Audience::of(&client.principal));
-        let items = items.map_err(|error| Missing {
+        if self.is_unanswered(&server, &error)
+            && let Some(stored) = self.stored(&server, kind, whose).await
+        {
+            return (server, stored);
+        }
+        let missing = Missing {
             code: Coded::code(&error),
             reason: upstreams.error_for(audience, error).to_string(),
-        });
-        let ttl = upstreams.list_ttl(&server, kind);
-        (server, items.map(|items| (items, ttl)))
+        };
+        (server, Err(missing))
     }
 
-    fn not_in_time(&self, server: &ServerName, kind: ListKind) -> Items {
-        let state = self.parts.upstreams.state(server, Audience::Others);
-        let missing = match state {
+    /// Why a server has failed, during the pause before its next attempt. Afterwards it is asked again, which starts that attempt.
+    fn pausing(&self, server: &ServerName, audience: Audience) -> Option<Missing> {
+        match self.parts.upstreams.state(server, audience) {
+            UpstreamState::Waiting {
+                reason,
+                attempts,
+                retry_in_ms,
+            } if attempts > 0 && retry_in_ms > 0 => Some(Missing {
+                code: Code::UpstreamUnreachable,
+                reason,
+            }),
+            _ => None,
+        }
+    }
+
+    async fn live_list(
+        &self,
+        server: &ServerName,
+        kind: ListKind,
+        whose: Option<&ListClient>,
+    ) -> Result<Arc<Vec<Descriptor>>, UpstreamError> {
+        let deadline = Deadline::within(LIST_TIME_MAX);
+        let upstreams = &self.parts.upstreams;
+        if let Some(ListClient { principal, .. }) = whose
+            && let Some(items) = upstreams
+                .list_of_account(server, principal, kind, deadline)
+                .await?
+        {
+            return Ok(items);
+        }
+        let upstream = upstreams.get(server, deadline).await?;
+        let items = upstream.list(kind, deadline).await?;
+        let Some(client) = whose else {
+            return Ok(items);
+        };
+        if upstreams.has_personal_accounts(server) {
+            return Ok(items);
+        }
+        if upstreams.list_is_private(server, kind) {
+            let own = OnBehalfOf::principal(&client.principal);
+            let own = upstreams.for_clients(upstream, &own, deadline).await?;
+            return own.list(kind, deadline).await;
+        }
+        let own = self.own_list(&upstream, kind, client, deadline).await;
+        Ok(own.unwrap_or(items))
+    }
+
+    /// Whether an error means that the answer is delayed, and not that the server has failed or refuses the caller.
+    fn is_unanswered(&self, server: &ServerName, error: &UpstreamError) -> bool {
+        let upstreams = &self.parts.upstreams;
+        let state = upstreams.state(server, Audience::Others);
+        if matches!(state, UpstreamState::Waiting { .. }) {
+            return false;
+        }
+        match error {
+            UpstreamError::Rejected { .. } => false,
+            // A server that refuses the handshake of an account has this error, too.
+            UpstreamError::Unreachable { .. } => upstreams.is_shared_process(server),
+            _ => matches!(
+                error.code(),
+                Code::NodeUnreachable
+                    | Code::PlacedElsewhere
+                    | Code::ShuttingDown
+                    | Code::UpstreamDied
+                    | Code::UpstreamTimeout
+                    | Code::UpstreamUnreachable
+            ),
+        }
+    }
+
+    /// The stored list of a server that has not answered within this time, or why its list is missing.
+    async fn not_in_time(
+        &self,
+        server: &ServerName,
+        kind: ListKind,
+        whose: Option<&ListClient>,
+        waited: Duration,
+    ) -> Items {
+        if let Some(stored) = self.stored(server, kind, whose).await {
+            return stored;
+        }
+        Err(match self.parts.upstreams.state(server, Audience::Others) {
             UpstreamState::Idle | UpstreamState::Connecting { .. } => Missing {
                 code: Code::UpstreamUnreachable,
                 reason: format!("server {server} is still starting"),
@@ -223,28 +332,24 @@ impl Gateway {
                 reason: format!(
                     "server {server} did not respond to {} within {} ms",
                     kind.method(),
-                    self.parts.limits.list_wait.as_millis()
+                    waited.as_millis()
                 ),
             },
-        };
-        self.unless_moving(server, kind, missing)
+        })
     }
 
-    /// The last known list of a server that is moving to another node, or why the list is missing. Clients ask again soon.
-    fn unless_moving(&self, server: &ServerName, kind: ListKind, missing: Missing) -> Items {
-        let is_unanswered = matches!(
-            missing.code,
-            Code::NodeUnreachable
-                | Code::PlacedElsewhere
-                | Code::ShuttingDown
-                | Code::UpstreamDied
-                | Code::UpstreamTimeout
-                | Code::UpstreamUnreachable
-        );
-        let last = is_unanswered
-            .then(|| self.list_while_moving(server, kind))
-            .flatten();
-        last.map(|items| (items, Some(Duration::ZERO))).ok_or(missing)
+    /// The stored list of an enabled server for this client, which must not cache it.
+    async fn stored(&self, server: &ServerName, kind: ListKind, whose: Option<&ListClient>) -> Option<Items> {
+        if !self.knows(server.as_str()) {
+            return None;
+        }
+        let caller = whose.map(|client| OnBehalfOf {
+            profile: client.profile,
+            ..OnBehalfOf::principal(&client.principal)
+        });
+        let upstreams = &self.parts.upstreams;
+        let items = upstreams.stored_list(server, kind, caller.as_ref()).await?;
+        Some(Ok((items, Some(Duration::ZERO))))
     }
 }
 

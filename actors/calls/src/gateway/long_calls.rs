@@ -64,10 +64,7 @@ impl Gateway {
         if !is_of_client || request.method != method::TOOLS_CALL || !self.has_long_calls(server.as_str()) {
             return false;
         }
-        let tool = request
-            .params
-            .as_deref()
-            .and_then(|params| edit::string_member(params, "name"));
+        let tool = request.envelope().name();
         tool.is_some_and(|tool| self.parts.upstreams.answer_within(server, &tool).is_some())
     }
 
@@ -261,9 +258,13 @@ pub(super) fn named_in(request: &ClientRequest) -> Option<LongCallId> {
         method::TASKS_GET | method::TASKS_RESULT | method::TASKS_UPDATE | method::TASKS_CANCEL => {
             tasks::id_of(params)
         }
-        // Only calls that contain the word are parsed.
-        method::TOOLS_CALL if params.get().contains("\"result\"") => {
-            edit::string_member(edit::member(params, "arguments")?, "result")
+        method::TOOLS_CALL => {
+            // Only arguments that contain the word are parsed.
+            let arguments = request.envelope().arguments;
+            edit::string_member(
+                arguments.filter(|arguments| edit::may_have(arguments.get(), "result"))?,
+                "result",
+            )
         }
         _ => None,
     };

@@ -10,10 +10,10 @@
 //! - [`aggregate`], [`virtual_server`]: endpoints of several servers; [`resolve`]: from a name to a server; [`skills`]: their skills
 //! - [`newer_era`]: requests that a shared process can serve only in the newer era
 //! - [`call_tool`]: the call inside `call_tool`, and arguments that clients and models get wrong; [`script`]: the calls of `run_script`
-//! - [`offers`]: what a virtual server offers now
+//! - [`offers`]: what a virtual server offers now; [`links`]: the links in its results
 //! - [`introduction`]: how clients are greeted; [`permitted`]: what they are shown; [`refusal`]: why they get no answer
 //! - [`counting`]: refusals in the history of calls
-//! - [`listings`], [`last_lists`], [`client_lists`]: the lists of servers, gathered
+//! - [`listings`], [`client_lists`]: the lists of servers, gathered; [`unavailable`]: the servers that a list lacks
 //! - [`exchange`]: a request, and what the server wants of the client before it answers; [`input`]: the same where a modern server
 //!   wants it of a legacy client; [`url_elicitation`]: the same where a legacy server needs a person to visit a web address
 //! - [`account_link`]: the link for callers who have to connect an account at a server
@@ -29,7 +29,7 @@ mod counting;
 mod exchange;
 pub mod input;
 pub mod introduction;
-mod last_lists;
+mod links;
 mod listings;
 mod long_calls;
 pub mod newer_era;
@@ -42,10 +42,12 @@ mod script;
 mod skills;
 pub mod subscriptions;
 mod tasks;
+mod unavailable;
 pub mod url_elicitation;
 mod virtual_server;
 
 use std::borrow::Cow;
+use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -55,7 +57,9 @@ use serde_json::value::RawValue;
 use tokio::sync::mpsc;
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
-use troupe_connections::upstream::{CallOptions, CallTimeout, ParamHeaders, UpstreamHandle, UpstreamsHandle};
+use troupe_connections::upstream::{
+    CallOptions, CallTimeout, Envelope, ParamHeaders, Params, UpstreamHandle, UpstreamsHandle,
+};
 use troupe_outbound::UpstreamError;
 use troupe_policy::{CallContext, early};
 use troupe_protocol::access::{Principal, Role};
@@ -77,8 +81,7 @@ use crate::translation::bridge;
 use crate::translation::exposed_list::ExposedLists;
 use crate::translation::merge::PageLimits;
 use exchange::source_of;
-use last_lists::LastLists;
-use listings::LateLists;
+use listings::OverdueReads;
 use refusal::Refusal;
 pub use script::CallInScript;
 use tasks::TaskTable;
@@ -89,7 +92,7 @@ pub(super) const REQUEST_STATE: &str = "requestState";
 /// The bounds on what the gateway does for one request.
 #[derive(Debug, Clone, Copy)]
 pub struct GatewayLimits {
-    /// How long the servers have to list what they offer before an aggregate list goes out without them.
+    /// How long the servers have to list what they offer before their stored lists answer for them.
     pub list_wait: Duration,
     /// The size of a page of an aggregate list.
     pub page: PageLimits,
@@ -121,7 +124,7 @@ pub struct ClientRequest {
     pub client: Client,
     pub method: CompactString,
     /// The parameters, as the client wrote them.
-    pub params: Option<Box<RawValue>>,
+    pub params: Option<Params>,
     /// Where notifications that belong to the request go; nothing if the client cannot take them.
     pub notifications: Option<mpsc::Sender<RawMessage>>,
     /// The session that it belongs to; modern clients have none.
@@ -132,6 +135,12 @@ pub struct ClientRequest {
     pub in_script: Option<Arc<CallInScript>>,
     /// Cancelled when the client's connection closes, if the request continues then.
     pub disconnected: Option<CancellationToken>,
+}
+
+impl ClientRequest {
+    pub fn envelope(&self) -> Envelope<'_> {
+        Envelope::of(self.params.as_ref())
+    }
 }
 
 /// Answers clients. Cheap to clone.
@@ -148,11 +157,8 @@ pub(super) struct Parts {
     pub parking: ParkingHandle,
     pub tasks: Arc<TaskTable>,
     pub limits: GatewayLimits,
-    /// The lists that are still being read after a client stopped waiting for them.
-    pub late_lists: LateLists,
-    pub last_lists: LastLists,
+    pub overdue_reads: OverdueReads,
     pub exposed_lists: ExposedLists,
-    pub links: offers::Links,
 }
 
 impl Gateway {
@@ -165,7 +171,6 @@ impl Gateway {
         parking: ParkingHandle,
         limits: GatewayLimits,
     ) -> Self {
-        let late_lists = LateLists::default();
         let table = Arc::downgrade(&sessions.shared);
         upstreams.keep_for_sessions(Box::new(move || {
             let table = table.upgrade();
@@ -180,10 +185,8 @@ impl Gateway {
                 sessions,
                 parking,
                 limits,
-                late_lists,
-                last_lists: LastLists::default(),
+                overdue_reads: OverdueReads::default(),
                 exposed_lists: ExposedLists::default(),
-                links: offers::Links::default(),
             }),
         }
     }
@@ -200,7 +203,7 @@ impl Gateway {
         let requested = request.method.clone();
         let is_tool_call = requested == method::TOOLS_CALL;
         let (endpoint, principal) = (request.endpoint.clone(), Arc::clone(&request.client.principal));
-        let takes_task = is_tool_call && tasks::takes_task(&request.client, request.params.as_deref());
+        let takes_task = is_tool_call && tasks::takes_task(&request.client, request.envelope());
         // Boxed: each is large, and who waits for this would have to have room for all of them at once.
         let about_long_call = match long_calls::named_in(&request) {
             Some(id) => boxed(|| self.about_long_call(id, &request)).await.transpose(),
@@ -219,6 +222,9 @@ impl Gateway {
             Err(refusal) => self.count_refusal(&endpoint, &principal, &requested, refusal),
         }
         match answered.map_err(|refusal| self.told_to(audience, refusal)) {
+            Err(Refusal::Upstream(UpstreamError::EarlierCall(call))) => {
+                boxed(|| self.about_earlier_call(call, &endpoint, &principal, era, takes_task)).await
+            }
             Err(Refusal::Upstream(UpstreamError::StillRunning(call))) if takes_task => {
                 tasks::of_long_call::created(&call, era)
             }
@@ -259,7 +265,7 @@ impl Gateway {
                 let upstream = upstreams.get(&server, deadline).await?;
                 let upstream = upstreams
                     .in_older_era(upstream, &session.on_behalf_of(), deadline)
-                    .await;
+                    .await?;
                 let upstream = upstreams
                     .for_clients(upstream, &session.on_behalf_of(), deadline)
                     .await?;
@@ -295,12 +301,10 @@ impl Gateway {
     }
 
     /// The other node that has the call to which a modern client is back with these parameters, if one has.
-    pub fn parked_at(&self, params: Option<&RawValue>) -> Option<NodeId> {
-        // Only requests that contain the word are parsed.
-        let params = params.filter(|params| params.get().contains(REQUEST_STATE))?;
+    pub fn parked_at(&self, params: Option<&Params>) -> Option<NodeId> {
         self.parts
             .parking
-            .elsewhere(&edit::string_member(params, REQUEST_STATE)?)
+            .elsewhere(&Envelope::of(params).request_state()?)
     }
 
     /// Whether a server of this name is registered (and not only catalogued) or built in.
@@ -379,8 +383,8 @@ impl Gateway {
         Ok(self.parts.upstreams.get(server, self.deadline(server)).await?)
     }
 
-    /// The connection to a server over which this request goes: a client of the older era that takes requests gets one of
-    /// its era, if the server speaks it. Tasks stay with the era in which the server announces them.
+    /// The connection to a server over which this request goes: a client of the older era gets one of its era, if
+    /// the server speaks it. Tasks stay with the era in which the server announces them.
     pub(super) async fn connect_for(
         &self,
         server: &ServerName,
@@ -396,22 +400,20 @@ impl Gateway {
         let Some(session) = &request.session else {
             return Ok(upstream);
         };
-        let wants_task =
-            |params: &RawValue| params.get().contains("\"task\"") && edit::member(params, "task").is_some();
         let is_about_task = request.method.starts_with("tasks/")
-            || (request.method == method::TOOLS_CALL && request.params.as_deref().is_some_and(wants_task));
-        if request.notifications.is_none() || is_about_task {
+            || (request.method == method::TOOLS_CALL && request.envelope().task.is_some());
+        let mut on_behalf_of = session.on_behalf_of();
+        on_behalf_of.profile =
+            exchange::profile_of(&request.client, Some(session), request.notifications.is_some());
+        // Only the list of that era says which tools have tasks.
+        let lists_tasks = request.method == method::TOOLS_LIST
+            && !on_behalf_of.profile.can_be_asked()
+            && upstream.info().has_task_extension();
+        if is_about_task || lists_tasks || upstream.era() == Era::Legacy {
             return Ok(upstream);
         }
-        let (on_behalf_of, waiting) = (
-            session.on_behalf_of(),
-            upstreams.gate().waiting(&call, Code::CallCancelled),
-        );
-        let upstream = upstreams
-            .in_older_era(upstream, &on_behalf_of, self.deadline(server))
-            .await;
-        waiting.end();
-        Ok(upstream)
+        let older = pin!(upstreams.in_older_era(upstream, &on_behalf_of, self.deadline(server)));
+        Ok(upstreams.connecting(&call, older).await?)
     }
 
     /// Until when a server must be ready, and must have answered what Troupe itself asks on the way.

@@ -34,23 +34,22 @@ impl Gateway {
     ) -> Result<(Era, RawReply), Refusal> {
         let (era, upstreams) = (upstream.era(), &self.parts.upstreams);
         let may_need_newer = may_want_input(&request.method) && upstreams.is_shared_older_process(&upstream);
-        let repeatable = may_need_newer.then(|| request.clone());
+        let repeatable = may_need_newer.then(|| (request.clone(), upstream.clone()));
         let reply = self.exchange(server, upstream, request, timeout, began).await?;
-        let (Some(request), RawReply::Error(error)) = (repeatable, &reply) else {
+        let (Some((request, older)), RawReply::Error(error)) = (repeatable, &reply) else {
             return Ok((era, reply));
         };
         let Some(refusal) = ErrorObject::read(error).filter(is_about_era) else {
             return Ok((era, reply));
         };
-        let newer =
-            boxed(|| upstreams.in_newer_era(server, &request.client.principal, self.deadline(server)));
+        let newer = boxed(|| upstreams.in_newer_era(&older, self.deadline(server)));
         if let Some(newer) = newer.await {
             let reply = boxed(|| self.exchange(server, newer, request, timeout, began)).await?;
             return Ok((Era::Modern, reply));
         }
         let message = format!(
             "{}. The shared process uses an earlier revision than {}. If the tool needs that revision, run `troupe \
-             server set {server} --process-per-capabilities`",
+             server set {server} --generation modern`",
             refusal.message.trim_end_matches('.'),
             ProtocolVersion::LATEST_MODERN,
         );

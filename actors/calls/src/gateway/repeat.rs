@@ -84,7 +84,7 @@ impl Gateway {
                     return Some((item.server.clone(), name.into_owned()));
                 }
                 for whole in server.wholes(VirtualKind::Tool) {
-                    let tools = self.parts.last_lists.get(&whole.server, ListKind::Tools)?;
+                    let tools = self.parts.upstreams.cached_list(&whole.server, ListKind::Tools)?;
                     if tools.iter().any(|tool| tool.name == name)
                         && !server.names(&whole.server, VirtualKind::Tool, &name)
                     {

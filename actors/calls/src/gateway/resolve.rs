@@ -9,8 +9,10 @@ use troupe_protocol::server::ServerName;
 use troupe_protocol::server::name::BUILTIN_SERVER;
 use troupe_registry::virtual_servers::view::is_made_from;
 
-use super::Gateway;
+use super::client_lists::ListClient;
 use super::refusal::Refusal;
+use super::{ClientRequest, Gateway};
+use crate::translation::merge::Position;
 
 impl Gateway {
     /// The server and its own name for what is exposed under this name. A name without a server is the built-in one's.
@@ -47,6 +49,24 @@ impl Gateway {
         principal: &Principal,
         called: &'a str,
     ) -> Result<(ServerName, Cow<'a, str>), Refusal> {
+        self.resolve_tool_in(None, principal, called).await
+    }
+
+    /// As [`Self::resolve_tool`], for the tool that a request names itself. Only such a request can come from an interface.
+    pub(super) fn resolve_called_tool<'a>(
+        &self,
+        request: &ClientRequest,
+        called: &'a str,
+    ) -> impl Future<Output = Result<(ServerName, Cow<'a, str>), Refusal>> {
+        self.resolve_tool_in(Some(request), &request.client.principal, called)
+    }
+
+    async fn resolve_tool_in<'a>(
+        &self,
+        request: Option<&ClientRequest>,
+        principal: &Principal,
+        called: &'a str,
+    ) -> Result<(ServerName, Cow<'a, str>), Refusal> {
         if names::may_be_short_name(called)
             && let Some((server, name)) = Box::pin(self.by_short_name(principal, called)).await?
         {
@@ -58,8 +78,18 @@ impl Gateway {
             None => false,
         };
         if !is_certain {
-            let mut servers = self.parts.exposed_lists.servers_with_interfaces(Some(called));
-            servers.retain(|server| self.shows(principal, server));
+            let candidates = || {
+                let mut servers = self.parts.exposed_lists.servers_with_interfaces(Some(called));
+                servers.retain(|server| self.shows(principal, server));
+                servers
+            };
+            let mut servers = candidates();
+            if let Some(request) = request
+                && servers.is_empty()
+            {
+                Box::pin(self.learn_interfaces(request)).await;
+                servers = candidates();
+            }
             if let [server] = servers.as_slice() {
                 return Ok((server.clone(), Cow::Borrowed(called)));
             }
@@ -67,6 +97,14 @@ impl Gateway {
         let unknown = || self.unresolved(principal, called, Refusal::UnknownTool(called.to_owned()));
         let (server, name) = found.ok_or_else(unknown)?;
         Ok((server, Cow::Borrowed(name)))
+    }
+
+    /// Reads the tools that this client would be listed. It may have listed them at another node, or before a restart.
+    async fn learn_interfaces(&self, request: &ClientRequest) {
+        let whose = ListClient::of(request);
+        for listing in self.listings(ListKind::Tools, &Position::default(), &whose).await {
+            self.exposed_listing(ListKind::Tools, &request.client, listing);
+        }
     }
 
     /// The tool with this short name. A node that has not listed it yet reads the tools of the servers that may have it and
@@ -133,11 +171,19 @@ impl Gateway {
     /// one of many. Servers whose resources the principal may not read are left out.
     pub(super) async fn resource_of_interface<'a>(
         &self,
-        principal: &Principal,
+        request: &ClientRequest,
         uri: &'a str,
     ) -> Option<(ServerName, Cow<'a, str>)> {
-        let mut servers = self.parts.exposed_lists.servers_with_interfaces(None);
-        servers.retain(|server| self.check_read(principal, server).is_ok());
+        let candidates = || {
+            let mut servers = self.parts.exposed_lists.servers_with_interfaces(None);
+            servers.retain(|server| self.check_read(&request.client.principal, server).is_ok());
+            servers
+        };
+        let mut servers = candidates();
+        if servers.is_empty() {
+            self.learn_interfaces(request).await;
+            servers = candidates();
+        }
         if let [server] = servers.as_slice() {
             return Some((server.clone(), Cow::Borrowed(uri)));
         }

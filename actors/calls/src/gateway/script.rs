@@ -120,7 +120,9 @@ impl ClientHost {
         let learnt = Arc::new(CallInScript::default());
         let request = ClientRequest {
             method: method::TOOLS_CALL.into(),
-            params: to_raw_value(&json!({ "name": call.name, "arguments": call.arguments })).ok(),
+            params: to_raw_value(&json!({ "name": call.name, "arguments": call.arguments }))
+                .ok()
+                .map(Into::into),
             in_script: Some(Arc::clone(&learnt)),
             ..self.request.clone()
         };

@@ -194,7 +194,7 @@ impl Gateway {
                 ..request.client.clone()
             },
             method: method::SKILLS_LIST.into(),
-            params: serde_json::value::to_raw_value(params).ok(),
+            params: serde_json::value::to_raw_value(params).ok().map(Into::into),
             notifications: None,
             session: request.session.clone(),
             param_headers: None,

@@ -169,7 +169,7 @@ impl Gateway {
             // A process sends updates for changes by its own calls, which are those of this client.
             let older = upstreams
                 .in_older_era(upstream.clone(), on_behalf_of, deadline)
-                .await;
+                .await?;
             if older.info().capabilities["resources"]["subscribe"] == true {
                 upstream = older;
             }

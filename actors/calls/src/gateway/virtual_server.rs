@@ -259,7 +259,8 @@ impl Gateway {
                 principal: Arc::new(principal),
                 ..ListClient::of(&request)
             };
-            let mut servers: Vec<ServerName> = server.items_of(kind).map(|item| item.server.clone()).collect();
+            let mut servers: Vec<ServerName> =
+                server.items_of(kind).map(|item| item.server.clone()).collect();
             servers.sort();
             servers.dedup();
             return Ok(boxed(|| self.report_unavailable(servers, &whose, request.client.era)).await);

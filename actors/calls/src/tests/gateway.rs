@@ -9,7 +9,7 @@ use futures::future::BoxFuture;
 use futures::stream::BoxStream;
 use futures::{FutureExt, StreamExt};
 use secrecy::SecretString;
-use serde_json::value::{RawValue, to_raw_value};
+use serde_json::value::to_raw_value;
 use serde_json::{Value, json};
 use tokio::time::Instant;
 use troupe_protocol::access::{Principal, SecretName, SecretTemplate};
@@ -35,6 +35,7 @@ use troupe_store::{RecordBatch, Store};
 
 /// How long a list waits for a server: far longer than the servers of the node itself take.
 const LIST_WAIT: Duration = Duration::from_secs(2);
+const UNAVAILABLE_TOOL: &str = "troupe_unavailable_servers";
 
 /// What the servers are asked for.
 struct Fakes(RegistryHandle);
@@ -264,7 +265,7 @@ impl Bed {
             principal: Principal::anonymous().into(),
             capabilities: ClientCapabilities::default(),
         };
-        let params: Option<Box<RawValue>> = Some(to_raw_value(&params).unwrap());
+        let params = Some(to_raw_value(&params).unwrap().into());
         let method = method.to_owned();
         let request = ClientRequest {
             endpoint,
@@ -401,7 +402,7 @@ async fn missing_items_are_named() {
 async fn a_dead_and_a_slow_server_do_not_empty_a_list() {
     let bed = Bed::with(&[("dead", "false", &[]), ("slow", "sleep", &["60"])]).await;
     let (names, meta) = bed.tool_names().await;
-    assert_eq!(names, ["echo", "echo__echo"]);
+    assert_eq!(names, ["echo", UNAVAILABLE_TOOL, "echo__echo"]);
     let missing: Vec<&str> = meta[merge::UNAVAILABLE_KEY]
         .as_array()
         .unwrap()
@@ -417,7 +418,7 @@ async fn only_the_first_list_waits_for_a_slow_server() {
     tokio::time::pause();
     for wait in [LIST_WAIT, Duration::ZERO] {
         let began = Instant::now();
-        assert_eq!(bed.tool_names().await.0, ["echo", "echo__echo"]);
+        assert_eq!(bed.tool_names().await.0, ["echo", UNAVAILABLE_TOOL, "echo__echo"]);
         assert_eq!(began.elapsed().as_secs(), wait.as_secs());
     }
 }
@@ -562,7 +563,8 @@ async fn temporary_problems_are_warnings_and_permanent_ones_errors() {
     let detail = bed.put_desk(items).await.unwrap();
     assert_eq!(detail.warnings.len(), 3, "{:?}", detail.warnings);
     let listed = bed.ask(desk(), Era::Modern, "tools/list", json!({})).await.result;
-    assert_eq!(listed["tools"].as_array().unwrap().len(), 1);
+    assert_eq!(listed["tools"].as_array().unwrap().len(), 2);
+    assert_eq!(listed["tools"][1]["name"], UNAVAILABLE_TOOL);
     let missing = listed["_meta"][merge::UNAVAILABLE_KEY].as_array().unwrap();
     let codes: Vec<&str> = missing
         .iter()

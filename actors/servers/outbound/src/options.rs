@@ -2,7 +2,8 @@
 
 use std::time::Duration;
 
-use troupe_protocol::server::{Operation, Sandbox};
+use troupe_protocol::mcp::Era;
+use troupe_protocol::server::{Generation, Operation, Sandbox, Sharing, Transport};
 use troupe_protocol::time::Timestamp;
 
 /// The settings of a connection beside its transport. A change restarts the server.
@@ -12,6 +13,7 @@ pub struct ConnectOptions {
     pub has_one_process: bool,
     /// Whether that process is told of roots, so that it shows whether it needs them.
     pub declares_roots: bool,
+    pub era_policy: EraPolicy,
     /// Trusted certificates in PEM format.
     pub ca_certificate: Option<String>,
     /// The names of the client's headers that the server gets.
@@ -20,6 +22,63 @@ pub struct ConnectOptions {
     pub kept_files: KeptFiles,
     /// Time without calls after which a process stops.
     pub idle_stop: Option<Duration>,
+}
+
+/// In which generation of MCP a call reaches a server that has both.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub enum EraPolicy {
+    /// In that of its client.
+    OfClient,
+    /// In the modern one, except for legacy clients that accept requests.
+    #[default]
+    OfAnsweringClient,
+    /// In the legacy one, where the process can ask all clients, unless its first call needs the modern one.
+    LegacyFirst,
+    /// The same, for commands of release 0.4 and earlier. With modern tasks, legacy clients that accept requests share a second process.
+    LegacyUnlessTasks,
+    /// In the one that an administrator has chosen.
+    Chosen(Era),
+}
+
+impl EraPolicy {
+    pub fn of(operation: &Operation) -> Self {
+        if operation.is_process() {
+            return Self::of_command(operation);
+        }
+        if operation.transport.as_ref().is_some_and(Transport::is_described) {
+            return Self::Chosen(Era::Modern);
+        }
+        Self::of_url(operation.generation)
+    }
+
+    pub fn of_url(generation: Option<Generation>) -> Self {
+        match generation {
+            Some(Generation::Legacy) => Self::Chosen(Era::Legacy),
+            Some(Generation::Modern) => Self::Chosen(Era::Modern),
+            Some(Generation::Auto) | None => Self::OfClient,
+        }
+    }
+
+    /// The policy of a command with these settings, whatever their transport is.
+    pub fn of_command(operation: &Operation) -> Self {
+        match operation.generation {
+            Some(Generation::Legacy) => Self::Chosen(Era::Legacy),
+            Some(Generation::Modern) => Self::Chosen(Era::Modern),
+            _ if operation.sharing == Sharing::PerSession => Self::OfClient,
+            Some(Generation::Auto) if operation.stateless => Self::OfClient,
+            _ if operation.process_per_capabilities => Self::OfAnsweringClient,
+            Some(Generation::Auto) => Self::LegacyFirst,
+            None => Self::LegacyUnlessTasks,
+        }
+    }
+
+    /// Whether the first process or connection begins in the legacy generation.
+    pub fn prefers_legacy(self) -> bool {
+        matches!(
+            self,
+            Self::LegacyFirst | Self::LegacyUnlessTasks | Self::Chosen(Era::Legacy)
+        )
+    }
 }
 
 /// The files of a sandbox that outlive its process.
@@ -39,6 +98,7 @@ impl ConnectOptions {
         Self {
             has_one_process: operation.has_one_process(),
             declares_roots: operation.has_one_process() && operation.sharing_chosen == Some(false),
+            era_policy: EraPolicy::of(operation),
             ca_certificate: operation.ca_certificate.clone(),
             pass_headers: operation.pass_headers.clone(),
             sandbox: operation.sandbox.clone(),

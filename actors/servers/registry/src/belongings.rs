@@ -19,9 +19,10 @@ pub(crate) const VAULT: &str = "vault";
 pub(crate) const SECRET_PREFIX: &str = "secret/";
 /// The names of these secrets go on with `OWNER/SERVER/`.
 pub(crate) const ACCOUNTS: &str = "mine/of/";
-/// The keys of both begin with `SERVER/`.
+/// The keys of these three begin with `SERVER/`.
 pub(crate) const ACCEPTED_TOOLS: &str = "tool_definitions";
 pub(crate) const PACKAGE_LOCKS: &str = "package_locks";
+pub(crate) const SERVER_LISTS: &str = "server_lists";
 
 /// The owner and the server of the account that has the secret with this name.
 pub fn account_of(secret: &str) -> Option<(&str, &str)> {
@@ -168,6 +169,8 @@ impl Belongings {
     fn remove_server(&mut self, record: &ServerRecord, dropped: &[SecretName]) -> Result<(), StoreError> {
         let mut summary = summary_of(Reason::ServerRemoved, record);
         let mut items = self.take(&record.name, &[ACCEPTED_TOOLS, PACKAGE_LOCKS])?;
+        // They are not set aside: a restored server gives them again.
+        self.take(&record.name, &[SERVER_LISTS])?;
         for name in dropped {
             let Some(secret) = self.secret(name)? else {
                 continue;

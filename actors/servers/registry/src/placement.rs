@@ -1,7 +1,8 @@
-//! The settings that say on which nodes a process may run. Which node runs it is decided by `troupe_placement`.
+//! The settings that say on which nodes a process may run, and in which generation of MCP a server is called.
+//! Which node runs it is decided by `troupe_placement`.
 
 use troupe_protocol::cluster::{ClusterFormat, LABEL_BYTES_MAX};
-use troupe_protocol::server::{NewServer, Operation, ServerPatch};
+use troupe_protocol::server::{Generation, NewServer, Operation, ServerPatch, Transport};
 use troupe_protocol::text::shortened;
 
 use super::error::RegistryError;
@@ -14,6 +15,7 @@ pub(crate) struct PlacementSettings {
     on: Option<String>,
     stateless: Option<bool>,
     replicas: Option<u32>,
+    generation: Option<Generation>,
 }
 
 impl PlacementSettings {
@@ -22,6 +24,7 @@ impl PlacementSettings {
             on: new.on.clone(),
             stateless: new.stateless,
             replicas: new.replicas,
+            generation: new.generation,
         }
     }
 
@@ -30,6 +33,7 @@ impl PlacementSettings {
             on: patch.on.clone(),
             stateless: patch.stateless,
             replicas: patch.replicas,
+            generation: patch.generation,
         }
     }
 
@@ -46,6 +50,9 @@ impl PlacementSettings {
 
     /// Nothing is placed while a member has not started since release 0.3, so these settings would have no effect.
     pub fn check_format(&self, format: ClusterFormat) -> Result<(), RegistryError> {
+        if self.generation.is_some() {
+            format.require(ClusterFormat::V5, "setting `generation`")?;
+        }
         if self.first_set().is_some() {
             format.require(ClusterFormat::V4, "setting `on`, `stateless` or `replicas`")?;
         }
@@ -54,6 +61,15 @@ impl PlacementSettings {
 
     /// Applies the settings to an operation that has its final transport.
     pub fn apply(&self, operation: &mut Operation) -> Result<(), RegistryError> {
+        if self.generation.is_some() {
+            if is_described(operation) {
+                return Err(RegistryError::field(
+                    "generation",
+                    "can be set only for a command or the URL of an MCP server",
+                ));
+            }
+            operation.generation = self.generation;
+        }
         if !operation.is_process() {
             let detail = "can be set only for a server with a command";
             return match self.first_set() {
@@ -86,6 +102,10 @@ impl PlacementSettings {
     }
 }
 
+fn is_described(operation: &Operation) -> bool {
+    operation.transport.as_ref().is_some_and(Transport::is_described)
+}
+
 /// No node needs to match yet: it may join later.
 fn checked_on(on: &str) -> Result<Option<String>, RegistryError> {
     let is_allowed = |c: char| c.is_ascii_alphanumeric() || matches!(c, '-' | '_' | '.');
@@ -100,6 +120,7 @@ fn checked_on(on: &str) -> Result<Option<String>, RegistryError> {
 }
 
 /// Sets what follows from the transport and the stored server. A new process stays with its files; one that release 0.3 stored keeps failing over.
+/// One that release 0.4 stored keeps its generation.
 pub(crate) fn follow_transport(operation: &mut Operation, stored: Option<&Operation>) {
     if let Some(stored) = stored {
         operation.folder.clone_from(&stored.folder);
@@ -108,8 +129,17 @@ pub(crate) fn follow_transport(operation: &mut Operation, stored: Option<&Operat
     let stored_process = stored.filter(|stored| stored.is_process());
     operation.stays_with_files =
         operation.is_process() && stored_process.is_none_or(|stored| stored.stays_with_files);
+    if stored_process.is_none_or(|stored| stored.generation.is_some()) {
+        operation.generation.get_or_insert(Generation::Auto);
+    }
     if !operation.is_process() {
         (operation.on, operation.stateless, operation.replicas) = (None, false, None);
+        operation
+            .generation
+            .take_if(|generation| *generation == Generation::Auto);
+    }
+    if is_described(operation) {
+        operation.generation = None;
     }
 }
 

@@ -10,8 +10,8 @@ use troupe_protocol::access::{SecretName, SecretTemplate};
 use troupe_protocol::capacity::Capacity;
 use troupe_protocol::cluster::ClusterFormat;
 use troupe_protocol::server::{
-    ClearText, GrpcSource, NewServer, OpenApiSource, SandboxChange, ServerEntry, ServerJson, ServerName,
-    Transport, TransportKind,
+    ClearText, Generation, GrpcSource, NewServer, OpenApiSource, SandboxChange, ServerEntry, ServerJson,
+    ServerName, Transport, TransportKind,
 };
 use troupe_store::{RecordBatch, Store, WriteError};
 
@@ -105,6 +105,9 @@ impl RegistryDraft {
             tool_answer_within_ms: operation.tool_answer_within_ms,
             calls_max: operation.calls_max,
             process_per_capabilities: operation.process_per_capabilities.then_some(true),
+            generation: operation
+                .generation
+                .filter(|generation| *generation != Generation::Auto),
             ca_certificate: operation.ca_certificate,
             sandbox: operation.sandbox.map(|sandbox| SandboxChange {
                 allow_read: sandbox.allow_read,

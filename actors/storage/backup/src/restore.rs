@@ -34,6 +34,7 @@ const NEVER_RESTORED: &[&str] = &[
     "user_invitations",
     "sessions",
     "login_codes",
+    "server_sessions",
     "limit_loans",
     // Used refresh tokens would work again, and the current ones would end their grants.
     "grant_tokens",
@@ -43,6 +44,8 @@ const NEVER_RESTORED: &[&str] = &[
     "kept_results",
     // Their files are not in the backup.
     "set_aside",
+    // They would replace the lists that servers have given since.
+    "server_lists",
     // The nodes of this cluster are still at work on them. A restored user is erased only by a new request.
     troupe_policy::erasure::TREE,
     // They tell of this cluster's nodes, and of the restore itself.

@@ -23,7 +23,7 @@ use clap::{Args, Subcommand};
 use serde_json::{Value, json};
 use troupe_protocol::{
     health::{HealthReport, HealthStatus, TestReport},
-    server::{Accounts, NewServer, OpenApiSource, ServerDetail, Sharing, TransportKind},
+    server::{Accounts, Generation, NewServer, OpenApiSource, ServerDetail, Sharing, TransportKind},
     text::escaped,
 };
 
@@ -176,12 +176,15 @@ pub struct AddArgs {
     token_audience: Option<String>,
     /// Start COMMAND once more for each set of client capabilities, such as forms and sampling. These processes share no
     /// state [default: all clients use the same process].
-    ///
-    /// Use this option if callers cannot answer the server's questions, or if its tools return `input_required`.
-    /// Without it, such a tool restarts the process with MCP 2026-07-28 and runs twice up to its question if it is the
-    /// first call, and fails later.
     #[arg(long, requires = "command", help_heading = headings::SHARING)]
     process_per_capabilities: bool,
+    /// Generation of MCP in which the server is called, if it has both: auto, legacy (up to 2025-11-25) or modern (2026-07-28) [default: auto].
+    ///
+    /// With auto, a call runs in its client's generation if the server has a URL, --stateless or --sharing per_session. A shared
+    /// process is legacy, so that it can ask all clients during a call. If its first call returns `input_required`, it restarts
+    /// as modern, and that call runs twice up to its question. Choose modern for such tools, and for tasks of 2026-07-28.
+    #[arg(long, value_name = "GENERATION", value_parser = generation, help_heading = headings::SHARING)]
+    generation: Option<Generation>,
     /// Maximum number of concurrent calls per connection [default: upstream.calls_in_flight_max in cluster.toml].
     #[arg(long, value_name = "N", help_heading = headings::SHARING)]
     calls_max: Option<u32>,
@@ -255,6 +258,11 @@ pub struct ListArgs {
     /// Maximum number of servers.
     #[arg(long, default_value_t = 500)]
     limit: u32,
+}
+
+fn generation(text: &str) -> Result<Generation, String> {
+    text.parse()
+        .map_err(|_| "expected auto, legacy or modern".to_owned())
 }
 
 fn sharing(text: &str) -> Result<Sharing, String> {
@@ -385,6 +393,7 @@ impl AddArgs {
             calls_max: self.calls_max,
             sharing: self.sharing,
             process_per_capabilities: self.process_per_capabilities.then_some(true),
+            generation: self.generation,
             ca_certificate: local_files::certificates(self.ca_file.as_deref())?,
             accounts: self.accounts,
             token_audience: self.token_audience,

@@ -235,7 +235,7 @@ pub(super) fn client_request(
             capabilities: session.settled.client_capabilities.clone(),
         },
         method: message.method().into(),
-        params: message.params.map(RawValue::to_owned),
+        params: message.params.map(Into::into),
         notifications,
         session: Some(Arc::clone(session)),
         param_headers: None,

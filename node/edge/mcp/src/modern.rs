@@ -8,6 +8,7 @@ use troupe_calls::translation::bridge;
 use troupe_calls::{
     Answer, Client, ClientRequest, Introduction, Notice, NoticeFeed, SUBSCRIPTIONS_MAX, Subscribed,
 };
+use troupe_connections::upstream::Params;
 use troupe_edge::sse::frame;
 use troupe_protocol::jsonrpc::{Kind, Message, edit};
 use troupe_protocol::mcp::{ClientCapabilities, Era, ProtocolVersion, meta, method};
@@ -44,13 +45,14 @@ pub(super) async fn receive(
         method::DISCOVER => boxed(|| discover(context, message)).await,
         method::SUBSCRIPTIONS_LISTEN => boxed(|| listen(context, message, capabilities)).await,
         _ => {
-            let elsewhere = context.state.gateway.parked_at(message.params);
+            let params = message.params.map(Params::from);
+            let elsewhere = context.state.gateway.parked_at(params.as_ref());
             if let Some(node) = elsewhere.filter(|_| !context.is_handed_on)
                 && let Some(answer) = boxed(|| forward::hand_to(context, node, headers)).await?
             {
                 return Ok(answer);
             }
-            Ok(call(context, message, meta, headers, capabilities).await)
+            Ok(call(context, message, params, meta, headers, capabilities).await)
         }
     }
 }
@@ -103,6 +105,7 @@ fn discover_result(introduction: &Introduction) -> String {
 async fn call(
     context: &Context<'_>,
     message: &Message<'_>,
+    params: Option<Params>,
     meta: &Meta<'_>,
     headers: &HeaderMap,
     capabilities: ClientCapabilities,
@@ -119,7 +122,7 @@ async fn call(
             capabilities,
         },
         method: message.method().into(),
-        params: message.params.map(RawValue::to_owned),
+        params,
         notifications,
         session: None,
         param_headers: (message.method() == method::TOOLS_CALL).then(|| era::param_headers(headers)),

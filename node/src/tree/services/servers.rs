@@ -3,14 +3,18 @@
 use std::sync::Arc;
 
 use troupe_adapters::openapi::Documents;
+use troupe_assistant::router::KeptTools;
 use troupe_catalog::{CatalogParts, Catalogs};
 use troupe_config::Config;
-use troupe_connections::upstream::{PackageLocks, ServerSource, UpstreamsHandle};
+use troupe_connections::upstream::{
+    PackageLocks, ServerSource, StoredLists, StoredSessions, UpstreamsHandle,
+};
 use troupe_monitoring::events::{EventsHandle, Receiver};
 use troupe_placement::{PlacementHandle, PlacementParts};
 use troupe_policy::{approvals::ApprovalsHandle, guards::GuardsHandle};
 use troupe_protocol::server::ServerName;
 use troupe_registry::RegistryHandle;
+use troupe_runtime::ChildSpec;
 use troupe_secrets::secret_sources::{self, SecretsInUse};
 
 use super::{Children, ServiceDependencies, records::Records};
@@ -47,20 +51,7 @@ pub(super) fn build(
         guards,
         ..
     } = records;
-    let servers: Arc<dyn ServerSource> = Arc::new(RegisteredServers(registry.clone()));
-    let package_locks = PackageLocks::new(store, cluster.clone(), Arc::clone(&servers));
-    let (upstreams, upstreams_child) = UpstreamsHandle::build(
-        system,
-        top.child("upstreams"),
-        settings::upstreams(config, store.folder(), package_locks, Arc::clone(&servers)),
-        servers,
-        Arc::new(KeptSecrets {
-            vault: vault.clone(),
-            documents: Documents::new(store),
-            registry: registry.clone(),
-        }),
-        cluster.clone(),
-    );
+    let (upstreams, upstreams_child) = upstreams(config, ground, records);
     let catalogs = Catalogs::new(CatalogParts {
         store: ground.store.clone(),
         cluster: cluster.clone(),
@@ -147,4 +138,43 @@ fn secrets_in_use(
             .chain(of_models)
             .collect()
     })
+}
+
+/// The connections to servers, with what they store.
+fn upstreams(
+    config: &Config,
+    ground: &ServiceDependencies<'_>,
+    records: &Records,
+) -> (UpstreamsHandle, ChildSpec) {
+    let ServiceDependencies {
+        system,
+        top,
+        store,
+        cluster,
+        ..
+    } = ground;
+    let Records { vault, registry, .. } = records;
+    let servers: Arc<dyn ServerSource> = Arc::new(RegisteredServers(registry.clone()));
+    let package_locks = PackageLocks::new(store, cluster.clone(), Arc::clone(&servers));
+    let sessions = StoredSessions::new(store, cluster.clone(), vault.clone(), Arc::clone(&servers));
+    let lists = StoredLists::new(store, cluster.clone(), Arc::clone(&servers), vault.clone());
+    let settings = settings::upstreams(
+        config,
+        store.folder(),
+        package_locks,
+        lists,
+        sessions,
+        Arc::clone(&servers),
+    );
+    let secrets = Arc::new(KeptSecrets {
+        vault: vault.clone(),
+        documents: Documents::new(store),
+        registry: registry.clone(),
+    });
+    let path = top.child("upstreams");
+    let (upstreams, child) =
+        UpstreamsHandle::build(system, path, settings, servers, secrets, cluster.clone());
+    let indexed = KeptTools::new(store);
+    upstreams.read_instructions_with(move |server| indexed.instructions(server));
+    (upstreams, child)
 }

@@ -1,5 +1,5 @@
-//! What the fixture passes directly, it passes by every way in: registered without options by URL and as a command, at each
-//! entrance, for clients of both revisions.
+//! What the fixture passes directly, it passes by every way in: registered by URL and as a stateless command, at each
+//! entrance, for clients of both revisions. A shared command passes it in the generation that is chosen for it.
 
 use serde_json::json;
 use troupe_tests::conformance::Fixture;
@@ -31,7 +31,7 @@ impl Kind {
             Self::Url => Some(Fixture::start_at(node, SERVER, FIXTURE, "both").await),
             Self::Command => {
                 let command = [FIXTURE, "both", "--stdio"].map(str::to_owned);
-                node.add_server(SERVER, &command).await;
+                node.add_server_with(SERVER, &["--stateless"], &command).await;
                 None
             }
         }
@@ -105,6 +105,25 @@ async fn a_url_passes_through_call_tool() {
 #[tokio::test]
 async fn a_command_passes_at_its_own_address() {
     passes(Kind::Command, Entrance::OwnAddress).await;
+}
+
+#[tokio::test]
+async fn a_shared_command_passes_in_its_generation() {
+    let Some(suite) = parts::conformance() else { return };
+    let node = NodeOptions::default().arguments(&["--open"]).start().await;
+    let command = [FIXTURE, "both", "--stdio"].map(str::to_owned);
+    for (name, options, revision) in [
+        ("default", &[][..], LEGACY),
+        ("chosen", &["--generation", "modern"][..], MODERN),
+    ] {
+        node.add_server_with(name, options, &command).await;
+        let report = run(&suite, &revision, &node.url(&format!("/mcp/servers/{name}"))).await;
+        assert_failures(
+            &format!("conformance {}, a shared command", revision.name),
+            &report,
+            &[],
+        );
+    }
 }
 
 #[tokio::test]

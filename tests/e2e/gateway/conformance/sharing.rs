@@ -68,7 +68,7 @@ async fn a_shared_process_asks_its_callers_at_every_node_or_names_the_option() {
     let person = connect(Person::default(), first, key, Era::Modern).await;
     let refusal = said(&person, "confirm").await;
     assert!(
-        refusal.contains("server set desk --process-per-capabilities"),
+        refusal.contains("server set desk --generation modern"),
         "{refusal}"
     );
 
@@ -122,6 +122,47 @@ async fn a_process_whose_first_call_needs_the_newer_era_restarts_in_it() {
         }
     }
     assert_eq!(processes.len(), 1, "{processes:?}");
+}
+
+#[tokio::test]
+async fn a_shared_process_stays_one_in_the_generation_that_is_chosen_for_it() {
+    let Some(desk) = parts::desk(None) else { return };
+    let node = Node::start().await;
+    node.add_server("desk", &desk).await;
+    let modern = connect(Person::default(), &node, &node.key, Era::Modern).await;
+    let legacy = connect(Person::default(), &node, &node.key, Era::Legacy).await;
+    assert_eq!(said(&modern, "sign").await, "ada");
+    let refusal = said(&modern, "confirm").await;
+    assert!(
+        refusal.contains("server set desk --generation modern"),
+        "{refusal}"
+    );
+    let status = node.cli(&["status"]).await.stdout;
+    assert!(status.contains("set --generation modern"), "{status}");
+
+    node.cli(&["server", "set", "desk", "--generation", "modern"])
+        .await
+        .ok();
+    let restarted = async || said(&modern, "state").await.ends_with("signed 0").then_some(());
+    eventually("the restart", PATIENCE, restarted).await;
+    assert_eq!(said(&modern, "confirm").await, "accept");
+    assert_eq!(said(&legacy, "confirm").await, "accept");
+    assert_eq!(said(&legacy, "state").await, said(&modern, "state").await);
+    let status = node.cli(&["status"]).await.stdout;
+    assert!(!status.contains("--generation"), "{status}");
+}
+
+#[tokio::test]
+async fn a_stateless_command_gets_each_call_in_the_generation_of_its_client() {
+    let Some(desk) = parts::desk(None) else { return };
+    let node = Node::start().await;
+    node.add_server_with("desk", &["--stateless"], &desk).await;
+    let modern = connect(Person::default(), &node, &node.key, Era::Modern).await;
+    let legacy = connect(Person::default(), &node, &node.key, Era::Legacy).await;
+    assert_eq!(said(&legacy, "sign").await, "ada");
+    assert!(said(&modern, "state").await.ends_with("signed 0"));
+    assert_eq!(said(&modern, "confirm").await, "accept");
+    assert!(said(&legacy, "state").await.ends_with("signed 1"));
 }
 
 #[tokio::test]

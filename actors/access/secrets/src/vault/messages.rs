@@ -333,6 +333,13 @@ impl VaultHandle {
             .is_ok()
     }
 
+    /// The secret of this name in the vault, without its value. Reads local state.
+    pub fn info(&self, name: &SecretName) -> Option<SecretInfo> {
+        let view = self.view.load();
+        let index = view.binary_search_by(|info| info.name.cmp(name)).ok()?;
+        view.get(index).cloned()
+    }
+
     /// Fills in a template. `user` says what for (`server/github`), and shows in the list of secrets.
     ///
     /// # Errors

@@ -36,7 +36,8 @@ pub(super) use mapping::{
 pub(super) use table::TaskTable;
 
 use serde_json::value::RawValue;
-use troupe_protocol::jsonrpc::{RawReply, edit};
+use troupe_connections::upstream::{Envelope, Params};
+use troupe_protocol::jsonrpc::RawReply;
 use troupe_protocol::mcp::{Era, method};
 
 use super::exchange::{Exchange, source_of};
@@ -113,9 +114,9 @@ impl Gateway {
 }
 
 /// Whether the response to this request may contain tasks. Other responses are not parsed.
-pub(super) fn may_tell_of_tasks(method: &str, client: &Client, params: Option<&RawValue>) -> bool {
+pub(super) fn may_tell_of_tasks(method: &str, client: &Client, envelope: Envelope<'_>) -> bool {
     let wants_task = || match client.era {
-        Era::Legacy => params.is_some_and(|params| params.get().contains("\"task\"")),
+        Era::Legacy => envelope.task.is_some(),
         Era::Modern => client.capabilities.as_str().contains(EXTENSION),
     };
     match method {
@@ -126,34 +127,27 @@ pub(super) fn may_tell_of_tasks(method: &str, client: &Client, params: Option<&R
 }
 
 /// Whether the client takes a task as the result of the tool call with these parameters.
-pub(super) fn takes_task(client: &Client, params: Option<&RawValue>) -> bool {
-    if !may_tell_of_tasks(method::TOOLS_CALL, client, params) {
-        return false;
-    }
-    match client.era {
-        Era::Legacy => params.is_some_and(|params| edit::member(params, "task").is_some()),
-        Era::Modern => mapping::client_knows(&client.capabilities),
-    }
+pub(super) fn takes_task(client: &Client, envelope: Envelope<'_>) -> bool {
+    may_tell_of_tasks(method::TOOLS_CALL, client, envelope)
+        && (client.era == Era::Legacy || mapping::client_knows(&client.capabilities))
 }
 
 /// Capabilities and parameters without tasks, for servers and endpoints that have none.
 pub(super) fn without_tasks(
     mut client: Client,
     method: &str,
-    params: Option<Box<RawValue>>,
-) -> (Client, Option<Box<RawValue>>) {
+    params: Option<Params>,
+) -> (Client, Option<Params>) {
     if mapping::client_knows(&client.capabilities)
         && let Some(unknowing) = mapping::unknowing(&client.capabilities)
     {
         client.capabilities = unknowing;
     }
-    let is_wish = method == method::TOOLS_CALL
-        && params
-            .as_ref()
-            .is_some_and(|params| params.get().contains("\"task\""));
-    let plain = params
-        .as_deref()
-        .filter(|_| is_wish)
-        .and_then(mapping::without_task);
-    (client, plain.or(params))
+    if method == method::TOOLS_CALL
+        && Envelope::of(params.as_ref()).task.is_some()
+        && let Some(plain) = params.as_deref().and_then(mapping::without_task)
+    {
+        return (client, Some(plain.into()));
+    }
+    (client, params)
 }

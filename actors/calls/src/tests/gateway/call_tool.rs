@@ -16,7 +16,7 @@ async fn result_for(bed: &Bed, client: ClientFit, method: &str, params: Value) -
             capabilities: ClientCapabilities::default(),
         },
         method: method.into(),
-        params: Some(to_raw_value(&params).unwrap()),
+        params: Some(to_raw_value(&params).unwrap().into()),
         notifications: None,
         session: None,
         param_headers: None,

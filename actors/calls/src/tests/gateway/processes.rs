@@ -95,7 +95,7 @@ fn call_of(tool: &str, principal: Principal) -> ClientRequest {
             capabilities: ClientCapabilities::default(),
         },
         method: "tools/call".into(),
-        params: Some(to_raw_value(&json!({ "name": tool })).unwrap()),
+        params: Some(to_raw_value(&json!({ "name": tool })).unwrap().into()),
         notifications: None,
         session: None,
         param_headers: None,

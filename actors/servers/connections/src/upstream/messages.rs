@@ -172,7 +172,7 @@ pub(super) enum UpstreamMessage {
     /// Reconnect, because the registered transport has changed or a restart was requested.
     Reconfigured(Transport),
     /// Restart the process in the newer era. Replies when the old connection is no longer used.
-    NewerEraNeeded(Reply<()>),
+    NewerEraNeeded { restarts: bool, reply: Reply<()> },
     /// Secrets that the transport refers to have changed.
     SecretsChanged,
     /// Fingerprint of the current secrets; `None` if one is missing.

@@ -2,7 +2,9 @@
 //!
 //! # Layout
 //! - `call`: from the caller, through [`UpstreamsHandle`], to a connection; `transport`: from there to the server
+//! - `params`: a request's parameters, whose envelope is read once
 //! - `placed`: the detour to servers that run on one node of the cluster, such as child processes
+//! - `session`: people's MCP sessions at servers with a URL, which outlive their connections
 //! - `long`: calls that continue without their caller
 //! - `to_client`: the server's questions and updates; `credentials`: logins and accounts
 //! - `lifecycle`: the actors that connect; `messages`: their messages; `sources`: their settings and secrets
@@ -13,7 +15,7 @@
 //! connection and waits; the actor is needed only when there is no connection. Every call is nonetheless listed,
 //! traced, limited by a deadline and cancellable.
 //!
-//! The locks of packages are replicated. All other state is cached: after a restart of the node, it is rebuilt from the registry.
+//! The locks of packages, the sessions and the last lists are replicated. All other state is cached: after a restart of the node, it is rebuilt from the registry.
 
 mod call;
 mod credentials;
@@ -23,8 +25,10 @@ mod lifecycle;
 mod log;
 mod long;
 mod messages;
+mod params;
 mod placed;
 mod refusals;
+mod session;
 mod sources;
 #[cfg(any(test, feature = "testkit"))]
 pub mod testkit;
@@ -35,6 +39,8 @@ pub use call::call_timeout::CallTimeout;
 pub use call::calls::CallerId;
 pub use call::connection_key::{OnBehalfOf, Owner};
 pub use call::handle::{Frozen, OwnProblem, Trial, UpstreamHandle, UpstreamsHandle, WeakUpstreams};
+pub use call::lists::{FOR_LISTS, StoredLists, is_same_list};
+pub(crate) use call::pooled_server::busy::BUSY_RESULT;
 pub use call::processes::{Homes, ServerProcesses};
 pub use call::retry::is_harmless;
 pub use credentials::account::{AccountKey, CONNECT_TOOL, TokenExchange, is_secret_of_owner};
@@ -42,6 +48,8 @@ pub use credentials::oauth::{CompletedLogin, LoginError, client_document};
 pub use lifecycle::orphans;
 pub use log::{LOG_LINE_BYTES_MAX, LOG_LINES_MAX};
 pub use messages::{CallOptions, UpstreamEvent};
+pub use params::{Envelope, Params};
+pub use session::StoredSessions;
 pub use sources::{RegisteredServer, SecretChange, SecretFailure, SecretSource, ServerChange, ServerSource};
 pub use to_client::questions::{Question, QuestionsTo};
 pub use to_client::watch::{Watch, WatchError};

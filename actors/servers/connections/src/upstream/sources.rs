@@ -10,7 +10,7 @@ use futures::stream::BoxStream;
 use secrecy::SecretString;
 use troupe_adapters::grpc;
 use troupe_adapters::openapi::{Access, Token};
-use troupe_outbound::ConnectOptions;
+use troupe_outbound::{ConnectOptions, EraPolicy};
 use troupe_protocol::access::{SecretName, SecretTemplate};
 use troupe_protocol::error::Code;
 use troupe_protocol::server::{Accounts, GrpcDescriptors, ServerName, Sharing, Transport};
@@ -121,6 +121,11 @@ pub trait ServerSource: Send + Sync + 'static {
     /// A part of the options, for each call.
     fn has_one_process(&self, name: &ServerName) -> bool {
         self.connect_options(name).has_one_process
+    }
+
+    /// A part of the options, for each call.
+    fn era_policy(&self, name: &ServerName) -> EraPolicy {
+        self.connect_options(name).era_policy
     }
 
     /// The start timeout in the entry of this server.

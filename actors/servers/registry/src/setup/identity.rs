@@ -9,7 +9,9 @@ use troupe_protocol::server::{Operation, ServerName};
 use troupe_store::replicated::LooseRecord;
 
 use super::RegistryDraft;
-use crate::belongings::{ACCEPTED_TOOLS, ACCOUNTS, PACKAGE_LOCKS, account_of, failed, secret_in, summary_of};
+use crate::belongings::{
+    ACCEPTED_TOOLS, ACCOUNTS, PACKAGE_LOCKS, SERVER_LISTS, account_of, failed, secret_in, summary_of,
+};
 use crate::draft::{LOCAL_NAMESPACE, local_manifest, seal};
 use crate::error::RegistryError;
 use crate::record::ServerRecord;
@@ -115,7 +117,7 @@ impl RegistryDraft {
     fn move_belongings(&mut self, old: &ServerName, new: &ServerName) -> Result<(), RegistryError> {
         for mut record in self
             .belongings
-            .take(old, &[ACCEPTED_TOOLS, PACKAGE_LOCKS])
+            .take(old, &[ACCEPTED_TOOLS, PACKAGE_LOCKS, SERVER_LISTS])
             .map_err(failed)?
         {
             if let Some(secret) = secret_in(&record) {

@@ -3,7 +3,9 @@
 use std::{collections::BTreeMap, process::ExitCode};
 
 use clap::Args;
-use troupe_protocol::server::{Accounts, ClearText, OpenApiSource, ServerPatch, Sharing, TransportKind};
+use troupe_protocol::server::{
+    Accounts, ClearText, Generation, OpenApiSource, ServerPatch, Sharing, TransportKind,
+};
 
 use super::{
     accounts,
@@ -83,6 +85,10 @@ pub struct SetArgs {
     /// state. --process-per-capabilities=false switches back to one process.
     #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true", help_heading = headings::SHARING)]
     process_per_capabilities: Option<bool>,
+    /// Generation of MCP in which the server is called, if it has both: auto, legacy (up to 2025-11-25) or modern (2026-07-28). A change
+    /// restarts the server.
+    #[arg(long, value_name = "GENERATION", value_parser = super::generation, help_heading = headings::SHARING)]
+    generation: Option<Generation>,
     /// Maximum number of concurrent calls per connection; 0 selects upstream.calls_in_flight_max in cluster.toml.
     #[arg(long, value_name = "N", help_heading = headings::SHARING)]
     calls_max: Option<u32>,
@@ -176,6 +182,7 @@ impl SetArgs {
             calls_max: self.calls_max,
             sharing: self.sharing,
             process_per_capabilities: self.process_per_capabilities,
+            generation: self.generation,
             accounts: self.accounts,
             token_audience: self.token_audience,
             stateless: self.placement.is_stateless(),

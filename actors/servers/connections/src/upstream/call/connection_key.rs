@@ -118,34 +118,78 @@ impl fmt::Display for Identity {
     }
 }
 
-/// Identifies a connection to a server. A connection with client capabilities uses the legacy protocol: servers of
-/// 2026-07-28 receive the capabilities with each request.
+/// Identifies a connection to a server.
 #[derive(Debug, Clone, PartialEq, Eq, Hash, Default, Serialize, Deserialize)]
+#[serde(from = "SentKey", into = "SentKey")]
 pub(in crate::upstream) struct ConnectionKey {
-    /// The capabilities of the clients.
+    /// The capabilities of the clients, for a legacy handshake. Servers of 2026-07-28 receive them with each request.
     pub profile: Profile,
     pub identity: Identity,
+    /// Whether the connection must use the legacy generation, as each with a profile does. Otherwise the server's entry decides.
+    pub is_legacy: bool,
+}
+
+/// A key as nodes send it. A node of release 0.4 connects in the legacy generation for any profile but 0.
+#[derive(Serialize, Deserialize)]
+#[serde(rename = "ConnectionKey")]
+struct SentKey {
+    profile: u8,
+    identity: Identity,
+}
+
+/// The profile of a legacy connection without capabilities. It has only the bit for tools in sampling, which declares nothing alone.
+const SENT_WITHOUT_CAPABILITIES: u8 = 1 << 3;
+
+impl From<ConnectionKey> for SentKey {
+    fn from(key: ConnectionKey) -> Self {
+        let mut profile = u8::from(key.profile);
+        if key.is_legacy && key.profile.is_none() {
+            profile = SENT_WITHOUT_CAPABILITIES;
+        }
+        Self {
+            profile,
+            identity: key.identity,
+        }
+    }
+}
+
+impl From<SentKey> for ConnectionKey {
+    fn from(sent: SentKey) -> Self {
+        let profile = match sent.profile {
+            SENT_WITHOUT_CAPABILITIES => Profile::NONE,
+            byte => Profile::from(byte),
+        };
+        Self {
+            profile,
+            identity: sent.identity,
+            is_legacy: sent.profile != 0,
+        }
+    }
 }
 
 impl ConnectionKey {
     /// The key of the shared connection, which Troupe itself uses too.
-    pub const SHARED: Self = Self {
+    pub const SHARED: Self = Self::of_identity(Identity::Everybody);
+
+    /// The key of the legacy connection that all clients without capabilities share.
+    pub const SHARED_LEGACY: Self = Self {
         profile: Profile::NONE,
         identity: Identity::Everybody,
+        is_legacy: true,
     };
 
-    /// The same key for clients that accept no requests.
-    #[must_use]
-    pub fn without_requests(&self) -> Self {
+    /// The key of a connection without capabilities, in the generation that the server's entry says.
+    pub const fn of_identity(identity: Identity) -> Self {
         Self {
             profile: Profile::NONE,
-            identity: self.identity.clone(),
+            identity,
+            is_legacy: false,
         }
     }
 
     /// Whether this is the shared connection.
     pub fn is_shared(&self) -> bool {
-        self.profile.is_none() && self.identity.is_shared()
+        !self.is_legacy && self.identity.is_shared()
     }
 
     /// The suffix of the connection's actor path; empty for the shared connection.
@@ -153,6 +197,8 @@ impl ConnectionKey {
         let mut suffix = String::new();
         if !self.profile.is_none() {
             suffix.push_str(&format!("@{}", self.profile));
+        } else if self.is_legacy {
+            suffix.push_str("@legacy");
         }
         match &self.identity {
             Identity::Everybody => {}
@@ -197,10 +243,23 @@ mod tests {
     }
 
     #[test]
+    fn a_legacy_key_without_capabilities_declares_none_at_a_node_of_the_last_release() {
+        let forms = ConnectionKey {
+            profile: Profile::all_shared(),
+            ..ConnectionKey::SHARED_LEGACY
+        };
+        for key in [ConnectionKey::SHARED, ConnectionKey::SHARED_LEGACY, forms] {
+            assert_eq!(ConnectionKey::from(SentKey::from(key.clone())), key);
+        }
+        let as_read_there = Profile::from(SentKey::from(ConnectionKey::SHARED_LEGACY).profile);
+        assert!(!as_read_there.is_none());
+        assert_eq!(as_read_there.to_capabilities(), "{}");
+    }
+
+    #[test]
     fn names_of_connections_show_no_session_and_are_one_segment() {
-        let key = |sharing, owner, session| ConnectionKey {
-            profile: Profile::NONE,
-            identity: Identity::of(sharing, &caller(owner, session)),
+        let key = |sharing, owner, session| {
+            ConnectionKey::of_identity(Identity::of(sharing, &caller(owner, session)))
         };
         assert_eq!(ConnectionKey::SHARED.path_suffix(), "");
         let of_session = key(Sharing::PerSession, "ann", Some("s3cr3t"));

@@ -8,7 +8,7 @@ use arc_swap::ArcSwap;
 use tokio::sync::broadcast;
 use troupe_cluster::ClusterHandle;
 use troupe_cluster::shared_status::SharedStatus;
-use troupe_outbound::UpstreamError;
+use troupe_outbound::{EraPolicy, UpstreamError};
 use troupe_policy::CallGate;
 use troupe_protocol::server::ServerName;
 use troupe_protocol::time::Timestamp;
@@ -16,6 +16,7 @@ use troupe_protocol::upstream::UpstreamInfo;
 use troupe_runtime::{AskError, Deadline, FastMap, Mailbox, SupervisorHandle, System};
 
 use super::connection_key::ConnectionKey;
+use super::handle::StoredInstructions;
 use super::lists::AnnouncedListChanges;
 use super::pooled_server::{ConnectionState, PooledServer};
 use super::processes::ProcessesByServer;
@@ -32,7 +33,7 @@ use crate::upstream::to_client::of_session::OpenSessions;
 use crate::upstream::to_client::watch::Watches;
 use crate::upstream::transport::builtin::Builtin;
 use crate::upstream::transport::endpoint::UpstreamSettings;
-use troupe_protocol::mcp::Profile;
+use troupe_protocol::mcp::{Era, Profile};
 
 /// Dedicated connections by server and key.
 pub(in crate::upstream) type ConnectionsByKey = HashMap<(ServerName, ConnectionKey), Arc<PooledServer>>;
@@ -82,6 +83,7 @@ pub(in crate::upstream) struct UpstreamConnectionPool {
     pub starter: Mailbox<StarterMessage>,
     pub runners: Mailbox<RunnersMessage>,
     pub open_sessions: OnceLock<OpenSessions>,
+    pub stored_instructions: OnceLock<StoredInstructions>,
 }
 
 impl UpstreamConnectionPool {
@@ -179,29 +181,41 @@ impl UpstreamConnectionPool {
         connection_key: &ConnectionKey,
         deadline: Deadline,
     ) -> Result<Arc<PooledServer>, UpstreamError> {
-        if connection_key.profile == Profile::MODERN_ERA {
-            let shared = self
-                .own_server_for(name, &ConnectionKey::SHARED, deadline)
-                .await?;
-            Box::pin(shared.use_newer_era(deadline)).await?;
-            return Ok(shared);
-        }
         let own = self.own_server_for(name, connection_key, deadline).await?;
-        if connection_key.profile.is_none() || own.connection().is_some() {
+        if !connection_key.is_legacy || own.connection().is_some() {
             return Ok(own);
         }
         let mut is_late = false;
         if !own.has_rejected_clients() {
             // Some servers do not answer an unknown handshake. That must leave time for the request.
             let ready = own.ready(Deadline::within(deadline.remaining() / 2)).await;
-            is_late =
-                ready.is_err() && own.is_process() && matches!(own.state(), ConnectionState::Connecting);
+            // A late process may cost the clients their capabilities, but not their generation.
+            is_late = ready.is_err()
+                && own.is_process()
+                && matches!(own.state(), ConnectionState::Connecting)
+                && !self.is_modern(name);
         }
         if is_late || own.has_rejected_clients() {
-            let common = connection_key.without_requests();
+            let common = ConnectionKey::of_identity(connection_key.identity.clone());
             return self.own_server_for(name, &common, deadline).await;
         }
         Ok(own)
+    }
+
+    /// Whether the shared connection to the server uses the newer era.
+    pub fn is_modern(&self, name: &ServerName) -> bool {
+        self.info_of(name).is_some_and(|info| info.era == Era::Modern)
+    }
+
+    /// Whether the server's entry allows no process with this key.
+    pub fn is_surplus(&self, name: &ServerName, connection_key: &ConnectionKey) -> bool {
+        connection_key.is_legacy
+            && self.servers.has_one_process(name)
+            && match self.servers.era_policy(name) {
+                EraPolicy::OfClient => false,
+                EraPolicy::LegacyUnlessTasks => connection_key.profile != Profile::all_shared(),
+                EraPolicy::OfAnsweringClient | EraPolicy::LegacyFirst | EraPolicy::Chosen(_) => true,
+            }
     }
 
     /// Returns the connection with this key, unless its server is moving to another node. Creates it if necessary.

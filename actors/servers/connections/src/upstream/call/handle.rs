@@ -34,13 +34,16 @@ use troupe_protocol::server::name::BUILTIN_SERVER;
 
 mod error_message;
 mod guarded;
+mod instructions;
 mod logins;
+mod notices;
 mod placement;
 mod preparation;
 mod screened;
 mod server;
 mod trials;
 
+pub(super) use instructions::StoredInstructions;
 pub use placement::Frozen;
 pub(in crate::upstream) use server::Target;
 pub use server::{OwnProblem, UpstreamHandle};
@@ -144,6 +147,7 @@ impl UpstreamsHandle {
             starter: starter.clone(),
             runners: runners.clone(),
             open_sessions: OnceLock::new(),
+            stored_instructions: OnceLock::new(),
         });
         UpstreamsHost::register(&connection_pool);
         let of_starter = connection_pool.clone();
@@ -277,36 +281,29 @@ impl UpstreamsHandle {
         on_behalf_of: &OnBehalfOf<'_>,
         deadline: Deadline,
     ) -> Result<UpstreamHandle, UpstreamError> {
-        let mut connection_key = self.key_for(upstream.name(), on_behalf_of, upstream.era());
+        let mut connection_key = self.key_for(&upstream, on_behalf_of, upstream.era());
         if connection_key.is_shared() || self.is_for_one_era(&upstream) {
             return Ok(upstream);
         }
-        if upstream.is_shared() && self.connection_pool.is_personal(upstream.name()) {
+        if upstream.connection_key().is_shared() && self.connection_pool.is_personal(upstream.name()) {
             let server = upstream.name().clone();
             upstream = boxed(|| self.get_as(&server, on_behalf_of, deadline)).await?;
-            connection_key = self.key_for(&server, on_behalf_of, upstream.era());
+            connection_key = self.key_for(&upstream, on_behalf_of, upstream.era());
         }
-        let pooled_server = match &upstream.target {
-            Target::Live { pooled_server, .. } if pooled_server.connection_key == connection_key => {
-                return Ok(upstream);
-            }
-            Target::Live { pooled_server, .. } => pooled_server,
-            Target::Placed(placed) => {
-                let target = Target::Placed(placed.for_clients(connection_key));
-                return Ok(UpstreamHandle { target });
-            }
-            Target::Builtin(_) => return Ok(upstream),
-        };
+        if *upstream.connection_key() == connection_key {
+            return Ok(upstream);
+        }
         let pool = &self.connection_pool;
-        let pooled_server = boxed(|| pool.server_for(&pooled_server.name, &connection_key, deadline)).await?;
-        let info = Arc::clone(&pooled_server.ready(deadline).await?.info);
-        Ok(UpstreamHandle {
-            target: Target::Live {
-                connection_pool: self.connection_pool.clone(),
-                pooled_server,
-                info,
-            },
-        })
+        let target = match &upstream.target {
+            Target::Builtin(_) => return Ok(upstream),
+            Target::Placed(placed) if pool.is_placed(placed.name()) => {
+                Target::Placed(placed.for_clients(connection_key))
+            }
+            Target::Placed(_) | Target::Live { .. } => {
+                boxed(|| Target::open(pool, upstream.name(), connection_key, deadline)).await?
+            }
+        };
+        Ok(UpstreamHandle { target })
     }
 
     /// Whether the server is a process that all callers share.
@@ -315,51 +312,51 @@ impl UpstreamsHandle {
         pool.is_placed(name) && !pool.is_personal(name) && pool.servers.sharing(name) == Sharing::Shared
     }
 
-    /// Whether these clients have a connection of their own on this node.
+    /// Whether these clients have a connection of their own on this node, or a session on any node.
     pub fn has_dedicated(&self, upstream: &UpstreamHandle, on_behalf_of: &OnBehalfOf<'_>) -> bool {
-        let key = self.key_for(upstream.name(), on_behalf_of, upstream.era());
-        !key.is_shared() && self.connection_pool.find(upstream.name(), &key).is_some()
+        let pool = &self.connection_pool;
+        let key = self.key_for(upstream, on_behalf_of, upstream.era());
+        !key.is_shared()
+            && (pool.find(upstream.name(), &key).is_some() || pool.has_stored_session(upstream.name(), &key))
     }
 
-    /// The connection key of these clients at a server of this era.
+    /// The key of these clients' connection in this era. `upstream` is their handle so far.
     pub(in crate::upstream) fn key_for(
         &self,
-        name: &ServerName,
+        upstream: &UpstreamHandle,
         on_behalf_of: &OnBehalfOf<'_>,
         era: Era,
     ) -> ConnectionKey {
-        let sharing = match self.connection_pool.servers.sharing(name) {
-            Sharing::Shared if era == Era::Legacy && self.separates_sessions(name) => Sharing::PerPrincipal,
-            sharing => sharing,
-        };
-        let identity = Identity::of(sharing, on_behalf_of);
-        let profile = match era {
-            Era::Legacy if identity.is_one_client() => on_behalf_of.profile.of_one_client(),
-            Era::Legacy
-                if !on_behalf_of.profile.is_none() && self.connection_pool.servers.has_one_process(name) =>
-            {
-                Profile::NONE
-            }
-            Era::Legacy => on_behalf_of.profile,
+        let pool = &self.connection_pool;
+        let name = upstream.name();
+        let mut sharing = pool.servers.sharing(name);
+        if era == Era::Modern {
             // Servers of 2026-07-28 receive the client's capabilities with each request.
-            Era::Modern => Profile::NONE,
-        };
-        ConnectionKey { profile, identity }
-    }
-
-    /// Whether each principal gets its own legacy connection, although the server's entry does not require it: a server
-    /// that issues session IDs may keep state for each.
-    fn separates_sessions(&self, name: &ServerName) -> bool {
-        let shared = self.connection_pool.shared.load();
-        let Some(pooled_server) = shared.get(name) else {
-            return false;
-        };
-        // A modern connection does not show whether a legacy one would get a session.
-        let may_have_session = |info: &Arc<UpstreamInfo>| {
-            info.process.has_session_id || (info.era == Era::Modern && !pooled_server.is_process())
-        };
-        pooled_server.info.load().as_ref().is_some_and(may_have_session)
-            && self.connection_pool.servers.has_default_sharing(name)
+            return ConnectionKey::of_identity(Identity::of(sharing, on_behalf_of));
+        }
+        // A server that issues session IDs may keep state for each.
+        if sharing == Sharing::Shared
+            && pool.has_legacy_sessions(name)
+            && pool.servers.has_default_sharing(name)
+        {
+            sharing = Sharing::PerPrincipal;
+        }
+        let identity = Identity::of(sharing, on_behalf_of);
+        let is_beside_modern = upstream.connection_key().is_legacy || upstream.era() == Era::Modern;
+        let mut profile = on_behalf_of.profile;
+        if identity.is_one_client() {
+            profile = profile.of_one_client();
+        } else if !profile.is_none() && !is_beside_modern && pool.servers.has_one_process(name) {
+            profile = Profile::NONE;
+        } else if !profile.is_none() && pool.is_placed(name) {
+            // Servers replace the folders that the administrator set by the roots of a client, for all users of the process.
+            profile = profile.without_roots();
+        }
+        ConnectionKey {
+            profile,
+            identity,
+            is_legacy: is_beside_modern || !profile.is_none(),
+        }
     }
 
     /// Whether the server has issued a session ID on one of this node's connections.
@@ -382,11 +379,10 @@ impl UpstreamsHandle {
         uri: &str,
         deadline: Deadline,
     ) -> Result<Watch, WatchError> {
-        let connection_key = match &upstream.target {
-            Target::Live { pooled_server, .. } => &pooled_server.connection_key,
-            Target::Placed(placed) => placed.connection_key(),
-            Target::Builtin(_) => return Err(WatchError::NotOffered(upstream.name().clone())),
-        };
+        if matches!(upstream.target, Target::Builtin(_)) {
+            return Err(WatchError::NotOffered(upstream.name().clone()));
+        }
+        let connection_key = upstream.connection_key();
         let name = upstream.name();
         crate::upstream::to_client::watch::watch(&self.connection_pool, name, connection_key, uri, deadline)
             .await

@@ -1,4 +1,13 @@
 //! Cached lists of a server, valid until it announces a change. They are read again when the cache is lost.
+//!
+//! # Layout
+//! - this file: reading a list, and the cache of one connection
+//! - `stored`: the last lists of all servers, on every node; `record`: their keys and records
+//! - `handle`: which stored list a caller gets; renewals and announcements at all nodes
+
+mod handle;
+mod record;
+mod stored;
 
 use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
@@ -18,11 +27,25 @@ use troupe_protocol::server::ServerName;
 use troupe_protocol::upstream::UpstreamInfo;
 use troupe_runtime::Deadline;
 
+use super::connection_key::Identity;
 use super::pooled_server::PooledServer;
 use super::retry;
 use crate::upstream::messages::CallOptions;
+use crate::upstream::params::Envelope;
 use crate::upstream::transport::http::{Mirror, mirrors_of};
 
+pub use handle::FOR_LISTS;
+pub(in crate::upstream) use handle::keep_lists;
+pub use record::is_same_list;
+pub(in crate::upstream) use record::{GivenList, ListKey};
+pub use stored::StoredLists;
+
+pub(in crate::upstream) const KINDS: [ListKind; 4] = [
+    ListKind::Tools,
+    ListKind::Resources,
+    ListKind::ResourceTemplates,
+    ListKind::Prompts,
+];
 /// Maximum number of pages of one list.
 pub(in crate::upstream) const PAGES_MAX: usize = 200;
 /// Maximum number of items of one list; the rest is dropped.
@@ -87,12 +110,7 @@ impl Lists {
     pub fn forget_all(&self) {
         self.mirrors.store(None);
         self.left_out.store(None);
-        for kind in [
-            ListKind::Tools,
-            ListKind::Resources,
-            ListKind::ResourceTemplates,
-            ListKind::Prompts,
-        ] {
+        for kind in KINDS {
             self.forget(kind);
         }
     }
@@ -245,16 +263,35 @@ impl PooledServer {
         if let Some(items) = self.lists.get(kind) {
             return Ok(items);
         }
+        let epoch = self.lists.epoch(kind);
+        let store = self.list_storer(kind);
         // Tools are requested regardless of the declared capabilities: early servers declared none.
         if kind != ListKind::Tools && !info.offers(kind) {
-            return Ok(Arc::default());
+            let items: Arc<Vec<Descriptor>> = Arc::default();
+            store(Some(GivenList {
+                items: Arc::clone(&items),
+                is_private: false,
+            }));
+            let empty = CachedList {
+                items: Arc::clone(&items),
+                until: None,
+            };
+            self.lists.keep(kind, epoch, empty);
+            return Ok(items);
         }
-        let epoch = self.lists.epoch(kind);
         let Read {
             mut items,
             ttl_ms,
             is_private,
-        } = self.read_pages(kind, deadline).await?;
+        } = match self.read_pages(kind, deadline).await {
+            Ok(read) => read,
+            Err(error) => {
+                if is_refusal(&error) {
+                    store(None);
+                }
+                return Err(error);
+            }
+        };
         self.lists.note_private(kind, is_private);
         if kind == ListKind::Tools {
             self.lists.note_repeatable(&items);
@@ -264,6 +301,10 @@ impl PooledServer {
                 .for_each(|refused| self.log.note(refused));
         }
         let items = Arc::new(items);
+        store(Some(GivenList {
+            items: Arc::clone(&items),
+            is_private,
+        }));
         let kept_for = ttl_ms.map(Duration::from_millis).or_else(|| {
             // Over HTTP, an announcement may be missed while the stream is reopened.
             let may_be_missed = self.transport.lock().kind() != "stdio" || !announces(info, kind);
@@ -281,6 +322,40 @@ impl PooledServer {
         Ok(items)
     }
 
+    /// What stores the list that this connection is about to read. The origin is fixed now, because it may change meanwhile.
+    fn list_storer(&self, kind: ListKind) -> impl FnOnce(Option<GivenList>) + Send + '_ {
+        let stored = self.settings.stored_lists.as_ref();
+        let target = stored.zip(self.list_key(kind)).map(|(stored, key)| {
+            let transport = self.transport.lock().clone();
+            let origin = stored.origin(&self.name, &transport, key.owner.as_deref());
+            (stored, key, origin)
+        });
+        move |list| {
+            if let Some((stored, key, origin)) = target {
+                stored.put(key, origin, list);
+            }
+        }
+    }
+
+    /// The key of this connection's stored list. The lists of a session end with it, and are not stored.
+    fn list_key(&self, kind: ListKind) -> Option<ListKey> {
+        // Such a connection exists for calls. Its clients are listed what the connection of the other generation has.
+        if self.connection_key.is_legacy && self.connection_key.profile.is_none() {
+            return None;
+        }
+        let owner = match &self.connection_key.identity {
+            Identity::Everybody => None,
+            Identity::Principal(identity) => Some(identity.clone()),
+            Identity::Session(_) => return None,
+        };
+        Some(ListKey {
+            server: self.name.clone(),
+            kind,
+            owner,
+            profile: self.connection_key.profile,
+        })
+    }
+
     async fn read_pages(self: &Arc<Self>, kind: ListKind, deadline: Deadline) -> Result<Read, UpstreamError> {
         let mut items: Vec<Descriptor> = Vec::new();
         let mut is_private = false;
@@ -289,7 +364,11 @@ impl PooledServer {
         for _ in 0..PAGES_MAX {
             let params = cursor.as_deref().and_then(params_with_cursor);
             let reply = self
-                .request_traced(kind.method(), params.as_deref(), CallOptions::own(deadline))
+                .request_traced(
+                    kind.method(),
+                    Envelope::read(params.as_deref()),
+                    CallOptions::own(deadline),
+                )
                 .await?;
             let page = match reply {
                 RawReply::Result(result) => {
@@ -368,6 +447,14 @@ fn is_annotated_wrongly(tool: &RawValue) -> bool {
 /// Whether a list may contain mirrored arguments. Few tools have some, and parsing a schema takes long.
 pub(in crate::upstream) fn has_annotations(tools: &RawValue) -> bool {
     tools.get().contains("x-mcp-header")
+}
+
+/// Whether the server has answered, and does not give the list to this connection.
+fn is_refusal(error: &UpstreamError) -> bool {
+    matches!(
+        error,
+        UpstreamError::Rejected { .. } | UpstreamError::NeedsLogin(_) | UpstreamError::NeedsScopes { .. }
+    )
 }
 
 /// Whether the server announces changes of this list.

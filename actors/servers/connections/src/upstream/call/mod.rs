@@ -3,7 +3,7 @@
 //! # Layout
 //! - `handle`: how the rest of the node reaches servers; a call passes the gate here
 //! - `connection_pool` finds the connection; `connection_key`: who shares one; `other_era`: servers of both protocol generations
-//! - `pooled_server`: one connection as its callers see it; `calls`: its calls in flight; `lists`: its cached lists
+//! - `pooled_server`: one connection as its callers see it; `calls`: its calls in flight; `lists`: its cached and stored lists
 //! - `processes`: all processes of a server, for the care of its files; `disk_writes`: evidence of such files
 //! - `call_timeout`: how long calls may take; `circuit`: the circuit breaker; `retry`: which lost calls are repeated;
 //!   `not_connected`: calls that find no connection

@@ -1,108 +1,140 @@
 //! Connections of the other era to servers that support both eras.
 //!
-//! A server of 2026-07-28 cannot send requests to a client. Many such servers also support 2025-11-25, where they
-//! can. So a client of the older era that accepts requests (elicitation, sampling, roots) gets a connection of its
-//! own era. All other clients share one connection, because the era makes no difference for them.
-//!
-//! A process keeps the era of its first request. One process for all clients uses the older era, unless it has the tasks
-//! of the newer one: older clients that accept requests then share a second process. No client's calls are split between two.
+//! A server behaves differently in each era: it keeps state for a session and asks during a call only in the older one, and
+//! returns its questions only in the newer one. So a call reaches it in the era of its client, unless that needs a second process
+//! that would split its state ([`EraPolicy`]).
 
 use std::sync::Arc;
 
+use troupe_outbound::{EraPolicy, UpstreamError};
 use troupe_protocol::mcp::{Era, Profile};
+use troupe_runtime::{Deadline, boxed};
 
-use super::connection_key::OnBehalfOf;
+use super::connection_key::{ConnectionKey, OnBehalfOf};
 use super::handle::{Target, UpstreamHandle, UpstreamsHandle};
-use troupe_protocol::access::Principal;
-use troupe_protocol::server::ServerName;
-use troupe_runtime::Deadline;
+use super::pooled_server::PooledServer;
+use crate::upstream::placed::PlacedServer;
 
 impl UpstreamsHandle {
-    /// The server over a connection of the older era, if the server supports that era and this client accepts
-    /// requests; otherwise the server unchanged.
+    /// The server for a client of the older era: over a connection of that era, or unchanged if the server lacks the era or its
+    /// entry allows no such connection.
+    ///
+    /// # Errors
+    /// If that connection fails for another reason. The newer era would not have the client's state.
     pub async fn in_older_era(
         &self,
         upstream: UpstreamHandle,
         on_behalf_of: &OnBehalfOf<'_>,
         deadline: Deadline,
-    ) -> UpstreamHandle {
-        if !on_behalf_of.profile.can_be_asked() || upstream.era() == Era::Legacy {
-            return upstream;
+    ) -> Result<UpstreamHandle, UpstreamError> {
+        if matches!(upstream.target, Target::Builtin(_)) || upstream.era() == Era::Legacy {
+            return Ok(upstream);
         }
-        let (servers, name) = (&self.connection_pool.servers, upstream.name());
-        let mut connection_key = self.key_for(name, on_behalf_of, Era::Legacy);
-        if servers.has_one_process(name)
-            && servers.has_default_sharing(name)
-            && on_behalf_of.profile.without_roots().can_be_asked()
-            && upstream.info().has_task_extension()
+        if let Target::Live { pooled_server, .. } = &upstream.target
+            && pooled_server.has_rejected_clients()
         {
-            connection_key.profile = Profile::all_shared();
+            return Ok(upstream);
+        }
+        let older = boxed(|| self.open_older(&upstream, on_behalf_of, deadline)).await?;
+        Ok(older.unwrap_or(upstream))
+    }
+
+    async fn open_older(
+        &self,
+        upstream: &UpstreamHandle,
+        on_behalf_of: &OnBehalfOf<'_>,
+        deadline: Deadline,
+    ) -> Result<Option<UpstreamHandle>, UpstreamError> {
+        let pool = &self.connection_pool;
+        let name = upstream.name();
+        let policy = pool.servers.era_policy(name);
+        if matches!(policy, EraPolicy::LegacyFirst | EraPolicy::Chosen(_)) {
+            return Ok(None);
+        }
+        if let Target::Live { pooled_server, .. } = &upstream.target
+            && !self.probe_older_era(pooled_server, deadline).await?
+        {
+            return Ok(None);
+        }
+        let mut key = self.key_for(upstream, on_behalf_of, Era::Legacy);
+        if policy != EraPolicy::OfClient && !key.profile.can_be_asked() {
+            return Ok(None);
+        }
+        if policy == EraPolicy::LegacyUnlessTasks {
+            if !pool.servers.has_default_sharing(name) || !upstream.info().has_task_extension() {
+                return Ok(None);
+            }
+            key.profile = Profile::all_shared();
         }
         let target = match &upstream.target {
-            Target::Live { pooled_server, .. } if !pooled_server.is_described() => {
-                let connected = async {
-                    let pooled_server = self
-                        .connection_pool
-                        .server_for(&pooled_server.name, &connection_key, deadline)
-                        .await?;
-                    let info = Arc::clone(&pooled_server.ready(deadline).await?.info);
-                    Ok(Target::Live {
-                        connection_pool: self.connection_pool.clone(),
-                        pooled_server,
-                        info,
-                    })
-                };
-                Box::pin(connected).await
-            }
-            Target::Placed(placed) => Box::pin(placed.in_era(Era::Legacy, connection_key, deadline))
-                .await
-                .map(Target::Placed),
-            Target::Live { .. } | Target::Builtin(_) => return upstream,
+            Target::Placed(_) => Target::Placed(PlacedServer::open_for(pool, name, key, deadline).await?),
+            Target::Live { .. } | Target::Builtin(_) => Target::open(pool, name, key, deadline).await?,
         };
-        match target {
-            Ok(target) => UpstreamHandle { target },
-            // A server that cannot send requests is better than none.
-            Err(error) => {
-                tracing::debug!(server = %upstream.name(), %error, "no connection with an older protocol version");
-                upstream
-            }
+        let older = UpstreamHandle { target };
+        Ok((older.era() == Era::Legacy).then_some(older))
+    }
+
+    /// Whether a modern server at a URL has the older era, too. Its shared connection remembers a rejection, and whether that
+    /// era has sessions.
+    async fn probe_older_era(
+        &self,
+        shared: &Arc<PooledServer>,
+        deadline: Deadline,
+    ) -> Result<bool, UpstreamError> {
+        let pool = &self.connection_pool;
+        let older = pool
+            .server_for(&shared.name, &ConnectionKey::SHARED_LEGACY, deadline)
+            .await?;
+        let connection = older.ready(deadline).await?;
+        let has_older_era = connection.info.era == Era::Legacy;
+        if has_older_era {
+            shared
+                .session
+                .set_legacy_has_sessions(connection.info.process.has_session_id);
+        } else {
+            shared.set_rejects_clients(true);
         }
+        Ok(has_older_era)
     }
 
     /// Whether the server is one process for all clients, in the older era.
     pub fn is_shared_older_process(&self, upstream: &UpstreamHandle) -> bool {
         matches!(upstream.target, Target::Placed(_))
             && upstream.era() == Era::Legacy
+            && !upstream.connection_key().is_legacy
             && self.connection_pool.servers.has_one_process(upstream.name())
     }
 
-    /// That process after a restart in the newer era; `None` if a restart could lose state, or the server lacks that era.
+    /// Reports that a call of that process needs the newer era. Returns the process after a restart in that era; `None` if a
+    /// restart could lose state, or the server lacks that era.
     pub async fn in_newer_era(
         &self,
-        name: &ServerName,
-        principal: &Principal,
+        upstream: &UpstreamHandle,
         deadline: Deadline,
     ) -> Option<UpstreamHandle> {
-        let mut connection_key = self.key_for(name, &OnBehalfOf::principal(principal), Era::Modern);
-        let placement = self.connection_pool.cluster.placement_of(name.as_str());
-        // Nodes know one era for all processes of a server.
-        if !connection_key.is_shared() || placement.is_some_and(|placement| placement.nodes.len() > 1) {
-            return None;
-        }
-        connection_key.profile = Profile::MODERN_ERA;
-        let Target::Placed(placed) = self.get(name, deadline).await.ok()?.target else {
+        let pool = &self.connection_pool;
+        let name = upstream.name();
+        let Target::Placed(placed) = &upstream.target else {
             return None;
         };
-        let target = Target::Placed(placed.in_era(Era::Modern, connection_key, deadline).await.ok()?);
+        let is_open = matches!(
+            pool.servers.era_policy(name),
+            EraPolicy::LegacyFirst | EraPolicy::LegacyUnlessTasks
+        );
+        // Nodes know one era for all processes of a server.
+        let has_replicas = pool
+            .cluster
+            .placement_of(name.as_str())
+            .is_some_and(|placement| placement.nodes.len() > 1);
+        if !is_open || has_replicas || !pool.servers.sharing(name).is_shared() {
+            return None;
+        }
+        let target = Target::Placed(placed.in_newer_era(deadline).await?);
         Some(UpstreamHandle { target })
     }
 
-    /// Whether the handle of a server with one process for all clients is for a certain era.
+    /// Whether the handle is that of a further process of a server with one process for all clients.
     pub(super) fn is_for_one_era(&self, upstream: &UpstreamHandle) -> bool {
-        let Target::Placed(placed) = &upstream.target else {
-            return false;
-        };
-        !placed.connection_key().profile.is_none()
-            && self.connection_pool.servers.has_one_process(placed.name())
+        upstream.connection_key().is_legacy && self.connection_pool.servers.has_one_process(upstream.name())
     }
 }

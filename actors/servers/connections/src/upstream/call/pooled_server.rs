@@ -36,6 +36,7 @@ use crate::upstream::lifecycle::startup::{StartTimeout, Startup};
 use crate::upstream::log::LogRing;
 use crate::upstream::messages::UpstreamMessage;
 use crate::upstream::placed::{self, Leaving, UpstreamNews};
+use crate::upstream::session::SessionUse;
 use crate::upstream::to_client::watch::Subscriptions;
 use crate::upstream::transport::connection::Connection;
 use crate::upstream::transport::endpoint::UpstreamSettings;
@@ -43,6 +44,7 @@ use crate::upstream::transport::stdio::single_process::SingleProcess;
 use troupe_outbound::{ConnectOptions, UpstreamError};
 use troupe_policy::CallGate;
 
+pub(in crate::upstream) mod busy;
 mod files;
 mod idle_stop;
 mod info;
@@ -144,6 +146,7 @@ pub(in crate::upstream) struct PooledServer {
     /// As `last_used_ms`, without health checks and lists; 0 for never.
     last_called_ms: AtomicU64,
     users: Users,
+    pub session: SessionUse,
     /// The log level that a client has set, with the session and connection that it applies to.
     log_level: Mutex<Option<((u64, u64), LogLevel)>>,
     /// Held while the log level is set.
@@ -215,6 +218,7 @@ impl PooledServer {
             last_used_ms: AtomicU64::new(0),
             last_called_ms: AtomicU64::new(0),
             users: Users::default(),
+            session: SessionUse::default(),
             log_level: Mutex::default(),
             log_level_change: tokio::sync::Mutex::default(),
             announced_list_changes: Arc::clone(&connection_pool.announced_list_changes),
@@ -283,6 +287,15 @@ impl PooledServer {
         // Only the shared connection publishes the state and lists of the server.
         if self.connection_key.is_shared() && self.is_placed() && !self.is_further_replica() {
             news.publish(&self.name, &self.news);
+        }
+    }
+
+    /// Publishes the change of a list or a resource. The clients of a placed session may be on any node.
+    pub fn share_change(&self, news: &UpstreamNews) {
+        if self.is_placed_session() {
+            news.publish(&self.name, &self.news);
+        } else {
+            self.share_news(news);
         }
     }
 
@@ -370,6 +383,7 @@ impl PooledServer {
             }
             connection.suspend(false);
         }
+        self.release_session(connection).await;
         connection.close().await;
     }
 

@@ -126,13 +126,15 @@ impl UpstreamActor {
             let transport = pooled_server.transport_to_connect();
             let startup = pooled_server.startup(&transport);
             let deadline = Deadline::within(startup.timeout.duration());
-            let dependencies = ConnectionDependencies {
+            let mut dependencies = ConnectionDependencies {
                 calls: Arc::clone(&pooled_server.calls),
                 log: Arc::clone(&pooled_server.log),
                 on_notice,
                 settings: Arc::clone(&pooled_server.settings),
                 profile: pooled_server.connection_key.profile,
+                is_legacy: pooled_server.connection_key.is_legacy,
                 identity: pooled_server.connection_key.identity.clone(),
+                session: None,
                 options: pooled_server.options.lock().clone(),
                 startup: Arc::new(startup),
                 processes: Some(Arc::clone(&pooled_server.processes)),
@@ -162,6 +164,7 @@ impl UpstreamActor {
                 let outcome = Ok(Box::new(pooled_server.dormant(recording, dependencies.on_notice)));
                 return UpstreamMessage::Connected { attempt, outcome };
             }
+            dependencies.session = pooled_server.session_to_resume(&endpoint);
             let hint = *pooled_server.era.lock();
             let mut connected = connect(&endpoint, &dependencies, hint).await;
             let lacks_account =
@@ -169,7 +172,7 @@ impl UpstreamActor {
             if pooled_server.is_without_account() && connected.as_ref().is_err_and(lacks_account) {
                 connected = Ok(connect_without_account(&pooled_server, &dependencies));
             }
-            if !pooled_server.connection_key.profile.is_none() {
+            if pooled_server.connection_key.is_legacy {
                 let rejects = |failure: &ConnectFailure| failure.is_rejection(pooled_server.is_process());
                 pooled_server.set_rejects_clients(connected.as_ref().is_err_and(rejects));
             }
@@ -366,7 +369,7 @@ impl UpstreamActor {
             Notice::ListChanged(kinds) => kinds.iter().for_each(|kind| self.list_changed(*kind, ctx)),
             Notice::ResourceUpdated(uri) => {
                 self.pooled_server
-                    .share_news(&UpstreamNews::ResourceUpdated(uri.clone()));
+                    .share_change(&UpstreamNews::ResourceUpdated(uri.clone()));
                 self.emit(UpstreamEvent::ResourceUpdated {
                     server: self.pooled_server.name.clone(),
                     uri,
@@ -429,7 +432,7 @@ impl UpstreamActor {
         self.pooled_server
             .announced_list_changes
             .announce(&self.pooled_server.name, kind);
-        self.pooled_server.share_news(&UpstreamNews::ListChanged(kind));
+        self.pooled_server.share_change(&UpstreamNews::ListChanged(kind));
         self.emit(UpstreamEvent::ListChanged {
             server: self.pooled_server.name.clone(),
             kind,
@@ -510,7 +513,8 @@ impl Actor for UpstreamActor {
                 if refused > 0 {
                     self.pooled_server.log.note(&format!(
                         "refused {refused} requests to clients, because several clients have running calls. To \
-                         give each client its own process, use --sharing per_session"
+                         give each client its own process, use --sharing per_session; if the server has MCP \
+                         2026-07-28, --generation modern"
                     ));
                 }
             }
@@ -529,8 +533,15 @@ impl Actor for UpstreamActor {
                 *self.pooled_server.transport.lock() = transport;
                 self.reconnect(None, ctx);
             }
-            UpstreamMessage::NewerEraNeeded(reply) => {
-                self.reconnect(Some(Era::Modern), ctx);
+            UpstreamMessage::NewerEraNeeded { restarts, reply } => {
+                if restarts {
+                    self.pooled_server
+                        .log
+                        .note("restarting: the first call needs protocol version 2026-07-28");
+                    self.reconnect(Some(Era::Modern), ctx);
+                } else {
+                    self.pooled_server.note_newer_era_needed();
+                }
                 reply.send(());
             }
             UpstreamMessage::SecretsChanged => {

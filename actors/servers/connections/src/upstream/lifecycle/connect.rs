@@ -5,7 +5,7 @@ use std::sync::Arc;
 use secrecy::ExposeSecret;
 use troupe_adapters::grpc::{self, GrpcServer};
 use troupe_adapters::openapi::{Access, Document, OpenApiServer};
-use troupe_outbound::{BuiltinServer, ConnectOptions, caller_name, http_client};
+use troupe_outbound::{BuiltinServer, ConnectOptions, EraPolicy, caller_name, http_client};
 use troupe_protocol::mcp::{Era, Profile};
 use troupe_protocol::upstream::UpstreamInfo;
 use troupe_runtime::Deadline;
@@ -17,6 +17,7 @@ use crate::upstream::call::connection_key::Identity;
 use crate::upstream::call::processes::ServerProcesses;
 use crate::upstream::failure::Failure;
 use crate::upstream::log::LogRing;
+use crate::upstream::session::ResumableSession;
 use crate::upstream::transport::connection::{Connection, Link};
 use crate::upstream::transport::connection_context::{ConnectionContext, OnNotice};
 use crate::upstream::transport::endpoint::{Endpoint, UpstreamSettings};
@@ -84,11 +85,22 @@ pub(in crate::upstream) struct ConnectionDependencies {
     pub settings: Arc<UpstreamSettings>,
     /// The capabilities of the clients that use the connection.
     pub profile: Profile,
+    /// Whether the connection must use the legacy generation.
+    pub is_legacy: bool,
     pub identity: Identity,
+    /// The MCP session that an earlier connection of these clients has left at the server.
+    pub session: Option<ResumableSession>,
     pub options: ConnectOptions,
     pub startup: Arc<Startup>,
     /// `None` for a trial, which uses none of the server's files.
     pub processes: Option<Arc<ServerProcesses>>,
+}
+
+impl ConnectionDependencies {
+    /// Whether the process serves clients with any capabilities.
+    pub fn is_for_all_clients(&self) -> bool {
+        self.options.has_one_process && (!self.is_legacy || self.profile == Profile::all_shared())
+    }
 }
 
 /// Connects within the start timeout. `hint` is the protocol generation of the last connection: it is used without a
@@ -162,22 +174,26 @@ async fn connect_in_either_era(
     refusal: &PendingRefusal,
 ) -> Result<Connection, ConnectFailure> {
     let connect_in = |era| try_connect(endpoint, dependencies, era, refusal);
-    if dependencies.options.has_one_process && !dependencies.profile.is_none() {
-        dependencies.log.note(
-            "starting a second process, for older clients that answer questions. It shares no memory with the first",
-        );
-    }
-    if !dependencies.profile.is_none() {
-        // Only legacy servers send requests to clients.
+    if dependencies.is_legacy {
+        if dependencies.options.has_one_process {
+            dependencies
+                .log
+                .note("starting a second process, for older clients. It shares no memory with the first");
+        }
         let attempt = connect_in(Some(Era::Legacy)).await;
         return attempt.map_err(|attempt| attempt.failure);
     }
     // A process keeps the era of its first request, and only in the legacy era can it send requests to its callers.
-    let prefers_legacy = hint.is_none() && dependencies.options.has_one_process;
+    let policy = dependencies.options.era_policy;
+    let prefers_legacy = hint.is_none() && policy.prefers_legacy();
     let first = if prefers_legacy { Some(Era::Legacy) } else { hint };
     match connect_in(first).await {
         // The legacy era would lose these tasks.
-        Ok(connection) if prefers_legacy && connection.info.has_task_extension() => {
+        Ok(connection)
+            if prefers_legacy
+                && policy == EraPolicy::LegacyUnlessTasks
+                && connection.info.has_task_extension() =>
+        {
             connection.close().await;
             connect_in(None).await.map_err(|attempt| attempt.failure)
         }
@@ -240,7 +256,7 @@ async fn try_connect(
                 .map_err(|error| fatal(error.into()))?;
             dependencies
                 .calls
-                .set_has_one_process(dependencies.options.has_one_process);
+                .set_has_one_process(dependencies.is_for_all_clients());
             let greeted = greet_stdio(&link, dependencies, hint, refusal).await;
             match greeted {
                 Ok((dialect, mut info)) => {

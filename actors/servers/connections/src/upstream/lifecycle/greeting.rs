@@ -3,15 +3,16 @@
 use std::time::Duration;
 
 use parking_lot::Mutex;
-use tokio::time::timeout;
+use tokio::time::{Instant, timeout};
 use troupe_protocol::jsonrpc::RawReply;
 use troupe_protocol::mcp::{ClientCapabilities, Era, Profile, ProtocolVersion, method};
 use troupe_protocol::upstream::UpstreamInfo;
 
 use super::connect::{ConnectionDependencies, is_worth_another};
 use super::era::{Probe, judge_discover, judge_initialize, version_instead};
-use crate::upstream::call::calls::{NewCall, OpenCall};
+use crate::upstream::call::calls::{self, NewCall, OpenCall};
 use crate::upstream::failure::Failure;
+use crate::upstream::session::ResumableSession;
 use crate::upstream::transport::frame::{self, Dialect};
 use crate::upstream::transport::http::{HttpLink, Outgoing, SseLink};
 use crate::upstream::transport::stdio::StdioLink;
@@ -124,7 +125,7 @@ where
         true => Profile::all_shared().with_roots(),
         false => Profile::all_shared(),
     };
-    let (profile, fewer) = match own.is_none() && dependencies.options.has_one_process {
+    let (profile, fewer) = match own.is_none() && dependencies.is_for_all_clients() {
         true => (all, vec![all.of_first_revisions(), Profile::NONE]),
         false => (own, vec![own.of_first_revisions()]),
     };
@@ -173,6 +174,13 @@ pub(in crate::upstream) async fn greet_http(
     hint: Option<Era>,
     refusal: &PendingRefusal,
 ) -> Greeted {
+    if let Some(session) = &dependencies.session {
+        match resume_http(link, dependencies, session).await {
+            Ok(greeted) => return Ok(greeted),
+            Err(Failure::Refused { .. } | Failure::Protocol(_)) => link.leave_session(),
+            Err(failure) => return Err((None, failure)),
+        }
+    }
     if hint == Some(Era::Legacy) {
         return initialize_http(link, dependencies)
             .await
@@ -190,19 +198,60 @@ pub(in crate::upstream) async fn greet_http(
         Some(Probe::Legacy) => initialize_http(link, dependencies)
             .await
             .map_err(|failure| (None, failure)),
-        None => match initialize_http(link, dependencies).await {
-            // A modern server that is still starting. The start timeout limits the second probe.
-            Err(refused) if is_worth_another(&refused) => {
-                refusal.set(&refused);
-                let probe_timeout = Duration::from_millis(dependencies.settings.start_timeout_ms);
-                match discover_http(link, dependencies, probe_timeout).await {
-                    Ok(Some(Probe::Modern(info))) => Ok((Dialect::MODERN, info)),
-                    _ => Err((None, refused)),
-                }
-            }
-            greeted => greeted.map_err(|failure| (None, failure)),
-        },
+        None => greet_slow_http(link, dependencies, probe_timeout, refusal).await,
     }
+}
+
+/// Greets a server that has not responded to `server/discover` in time. Either it is legacy and ignores the request, or it is slow.
+/// So the request is repeated once the server has shown that it responds, and how fast.
+async fn greet_slow_http(
+    link: &HttpLink,
+    dependencies: &ConnectionDependencies,
+    probe_timeout: Duration,
+    refusal: &PendingRefusal,
+) -> Greeted {
+    let began = Instant::now();
+    match initialize_http(link, dependencies).await {
+        Ok((dialect, legacy)) => {
+            let probing = discover_http(link, dependencies, probe_timeout + began.elapsed());
+            let probe = link.outside_session(probing).await;
+            link.set_dialect(dialect);
+            let Ok(Some(Probe::Modern(modern))) = probe else {
+                return Ok((dialect, legacy));
+            };
+            link.end_session().await;
+            link.set_dialect(Dialect::MODERN);
+            Ok((Dialect::MODERN, modern))
+        }
+        // A modern server that is still starting. The start timeout limits the second probe.
+        Err(refused) if is_worth_another(&refused) => {
+            refusal.set(&refused);
+            let probe_timeout = Duration::from_millis(dependencies.settings.start_timeout_ms);
+            match discover_http(link, dependencies, probe_timeout).await {
+                Ok(Some(Probe::Modern(info))) => Ok((Dialect::MODERN, info)),
+                _ => Err((None, refused)),
+            }
+        }
+        Err(failure) => Err((None, failure)),
+    }
+}
+
+/// Continues a session without a handshake. If the server no longer knows it, the link opens a new one.
+async fn resume_http(
+    link: &HttpLink,
+    dependencies: &ConnectionDependencies,
+    session: &ResumableSession,
+) -> Result<(Dialect, UpstreamInfo), Failure> {
+    let version = session.info.protocol_version.parse();
+    let version = version.map_err(|error| Failure::Protocol(format!("{error}")))?;
+    let dialect = Dialect { version };
+    link.set_dialect(dialect);
+    link.resume_session(&session.id)?;
+    calls::skip_call_ids();
+    let call = begin(dependencies, method::PING).map_err(|(_, failure)| failure)?;
+    let line = dialect.request(call.id, method::PING, None, &ClientCapabilities::default(), false);
+    link.call(Outgoing::plain(call.id, method::PING, line)).await?;
+    Ok((dialect, session.info.clone()))
 }
 
 /// Sends `server/discover`; `None` without a response within `probe_timeout`.

@@ -16,13 +16,14 @@ use troupe_runtime::{Actor, ActorError, ChildSpec, Context, Deadline, Mailbox, O
 use super::actor::UpstreamActor;
 use crate::upstream::call::connection_key::{ConnectionKey, Identity};
 use crate::upstream::call::connection_pool::UpstreamConnectionPool;
+use crate::upstream::call::lists::keep_lists;
 use crate::upstream::call::pooled_server::PooledServer;
 use crate::upstream::messages::{StarterMessage, UpstreamEvent, UpstreamMessage};
 use crate::upstream::placed;
+use crate::upstream::session::{self, SessionEnd};
 use crate::upstream::sources::{RegisteredServer, SecretChange, ServerChange};
 use crate::upstream::to_client::watch;
 use crate::upstream::transport::stdio::package_locks;
-use troupe_protocol::mcp::Profile;
 
 /// Timeout of the supervisor for starting or stopping a child.
 const SUPERVISOR_PATIENCE: Duration = Duration::from_secs(20);
@@ -238,9 +239,28 @@ impl Starter {
                 ActorLocation::At(..) | ActorLocation::Nowhere(_) => {}
             }
         }
-        if is_any_moving {
+        if self.release_sessions(ctx) || is_any_moving {
             ctx.send_after(TAKE_OVER_AGAIN_AFTER, StarterMessage::TakeOver);
         }
+    }
+
+    /// Closes the connections of sessions that another node resumes now. Returns whether some still have calls.
+    fn release_sessions(&self, ctx: &Context<Self>) -> bool {
+        let mut has_calls = false;
+        for pooled_server in self.connection_pool.dedicated.load().values() {
+            let node = self
+                .connection_pool
+                .locate_session(&pooled_server.name, &pooled_server.connection_key);
+            if !matches!(node, Some(ActorLocation::At(..))) {
+                continue;
+            }
+            if pooled_server.calls.len() > 0 {
+                has_calls = true;
+            } else {
+                self.stop_dedicated(pooled_server, ctx);
+            }
+        }
+        has_calls
     }
 
     /// Updates the actor of a server to its entry.
@@ -260,6 +280,7 @@ impl Starter {
                 Ok(transport) => self.update(pooled_server, &transport),
                 Err(why) => {
                     reason = why.to_string();
+                    pooled_server.session.set_end(SessionEnd::Interrupted);
                     ended.push(Arc::clone(pooled_server));
                 }
             }
@@ -290,9 +311,9 @@ impl Starter {
     fn transport_of(&self, pooled_server: &PooledServer) -> Result<Transport, UpstreamError> {
         let name = &pooled_server.name;
         let transport = self.registered(name)?;
-        let of_one_process = [Profile::NONE, Profile::all_shared()];
-        let is_surplus = !of_one_process.contains(&pooled_server.connection_key.profile)
-            && self.connection_pool.servers.has_one_process(name);
+        let is_surplus = self
+            .connection_pool
+            .is_surplus(name, &pooled_server.connection_key);
         if is_surplus || pooled_server.is_personal != self.connection_pool.is_personal(name) {
             // The next call creates the connections that the entry now requires.
             return Err(UpstreamError::Stopped(name.clone()));
@@ -329,6 +350,7 @@ impl Starter {
                     // A rejected message is recorded as a dead letter; the next start reads the secret.
                     let _ = pooled_server.mailbox.tell(UpstreamMessage::SecretsChanged);
                 } else {
+                    pooled_server.session.set_end(SessionEnd::Finished);
                     self.stop_dedicated(&pooled_server, ctx);
                 }
             } else if pooled_server.may_have_login(change) || change.concerns(&pooled_server.transport.lock())
@@ -355,6 +377,7 @@ impl Starter {
         let is_unused =
             |server: &&Arc<PooledServer>| !server.is_used_by(&open_sessions) && server.idle_for() > idle_max;
         for pooled_server in dedicated.values().filter(is_unused) {
+            pooled_server.session.finish_if_clients_are_gone();
             self.stop_dedicated(pooled_server, ctx);
         }
         // A shared process stays, but forgets the users whose sessions have ended.
@@ -445,8 +468,12 @@ impl Actor for Starter {
         });
         let connection_pool = self.connection_pool.clone();
         ctx.spawn("keep subscriptions", watch::keep_watches(connection_pool));
+        let connection_pool = self.connection_pool.clone();
+        ctx.spawn_untraced("store lists", keep_lists(connection_pool));
         let locks = self.connection_pool.settings.package_locks.clone();
         ctx.spawn_untraced("remove package locks", package_locks::remove_outdated(locks));
+        let sessions = self.connection_pool.settings.stored_sessions.clone();
+        ctx.spawn_untraced("remove unused sessions", session::remove_unused(sessions));
         self.follow_all().await;
         self.end_idle(ctx);
         Ok(())
@@ -465,7 +492,10 @@ impl Actor for Starter {
                     .filter(|pooled_server| pooled_server.connection_key.identity == identity);
                 // A connection with a long call is closed later, when it is idle.
                 let own = own.filter(|pooled_server| !pooled_server.calls.has_long_call());
-                own.for_each(|pooled_server| self.stop_dedicated(pooled_server, ctx));
+                for pooled_server in own {
+                    pooled_server.session.set_end(SessionEnd::Finished);
+                    self.stop_dedicated(pooled_server, ctx);
+                }
             }
             StarterMessage::ServerChanged(name) => self.follow(&name).await,
             StarterMessage::ServersChanged => self.follow_all().await,

@@ -22,7 +22,7 @@ use crate::upstream::call::connection_key::ConnectionKey;
 use crate::upstream::call::connection_pool::UpstreamConnectionPool;
 use crate::upstream::call::handle::{Target, UpstreamHandle};
 use crate::upstream::messages::CallOptions;
-use crate::upstream::placed::{PlacedServer, of_process};
+use crate::upstream::placed::PlacedServer;
 
 #[derive(Clone, Serialize, Deserialize)]
 pub(in crate::upstream) struct Order {
@@ -98,19 +98,9 @@ impl Order {
         let mut connection_key = self.connection_key.clone();
         connection_key.profile = connection_key.profile.with_extensions_in(&self.client);
         let target = if connection_pool.is_placed(server) {
-            let opened =
-                PlacedServer::open_for(connection_pool, server, of_process(connection_key), deadline);
-            Target::Placed(opened.await?)
+            Target::Placed(PlacedServer::open_for(connection_pool, server, connection_key, deadline).await?)
         } else {
-            let pooled_server = connection_pool
-                .server_for(server, &connection_key, deadline)
-                .await?;
-            let info = Arc::clone(&pooled_server.ready(deadline).await?.info);
-            Target::Live {
-                connection_pool: connection_pool.clone(),
-                pooled_server,
-                info,
-            }
+            Target::open(connection_pool, server, connection_key, deadline).await?
         };
         Ok(UpstreamHandle { target })
     }

@@ -25,6 +25,7 @@ use super::{Order, RunnerEnd, questions};
 use crate::upstream::call::calls::next_call_id;
 use crate::upstream::call::connection_pool::UpstreamConnectionPool;
 use crate::upstream::messages::CallOptions;
+use crate::upstream::params::Envelope;
 use crate::upstream::placed;
 use crate::upstream::to_client::questions::{Question, QuestionsTo};
 use crate::upstream::transport::frame;
@@ -320,7 +321,7 @@ impl Runner {
         };
         let upstream = order.connect(pool, options.connect_deadline()).await?;
         // The last progress is kept, also if the caller has not asked for progress.
-        let has_token = frame::progress_token(params).is_some();
+        let has_token = Envelope::read(Some(params)).progress_token().is_some();
         let params = match has_token {
             true => None,
             false => frame::with_progress_token(Some(params), next_call_id()),

@@ -9,6 +9,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use futures::future::{BoxFuture, join_all};
 use parking_lot::Mutex;
+use serde::Serialize;
 use serde_json::value::RawValue;
 use tokio::sync::mpsc;
 use tokio::time::Instant;
@@ -27,13 +28,13 @@ use super::finishing::{end, may_finish};
 use super::interim_messages::{ForwardedQuestions, InterimMessages, PendingQuestions};
 use super::leaving::{finish_calls, moving_away};
 use super::news::TOPIC;
-use super::of_process;
 use super::question::{ANSWERS, Answer, Answered, Listed, Part, Question, Text, caller_of};
 use crate::upstream::call::connection_key::ConnectionKey;
 use crate::upstream::call::connection_pool::UpstreamConnectionPool;
 use crate::upstream::call::pooled_server::PooledServer;
 use crate::upstream::long::{Listener, Order, run_here};
 use crate::upstream::messages::{CallOptions, StarterMessage};
+use crate::upstream::params::Envelope;
 use crate::upstream::to_client::questions::QuestionsTo;
 use crate::upstream::to_client::watch::watch_for_node;
 
@@ -231,14 +232,16 @@ async fn answer(
         host_state.uploads.discard(params.as_ref());
         return Err(moving_away(server));
     }
-    let pooled_server = connection_pool
-        .server_for(server, &connection_key_of(&question), deadline)
-        .await?;
+    let mut key = connection_key_of(&question);
+    // The asking node may have an older entry of the server, or another release.
+    if matches!(question, Question::ReadyFor { .. }) && connection_pool.is_surplus(server, &key) {
+        key = ConnectionKey::of_identity(key.identity);
+    }
+    let pooled_server = connection_pool.server_for(server, &key, deadline).await?;
     match question {
+        Question::NewerEra => as_json(&*pooled_server.use_newer_era(deadline).await?, &context.parts).await,
         Question::Ready | Question::ReadyFor { .. } => {
-            let connection = pooled_server.ready(deadline).await?;
-            let info = serde_json::to_string(&*connection.info).unwrap_or_default();
-            Ok(Answer::Text(pieces(info, &context.parts).await))
+            as_json(&*pooled_server.ready(deadline).await?.info, &context.parts).await
         }
         Question::Request {
             method,
@@ -266,7 +269,7 @@ async fn answer(
                 // Without a source: the caller's node has recorded the call.
                 ..CallOptions::own(deadline)
             };
-            let request = pooled_server.request_filtered(&method, params.as_deref(), options);
+            let request = pooled_server.request_filtered(&method, Envelope::read(params.as_deref()), options);
             let interim_messages = InterimMessages {
                 notifications,
                 questions,
@@ -288,13 +291,9 @@ async fn answer(
                 items: items.iter().map(|item| &*item.raw).collect(),
                 is_private: pooled_server.lists.is_private(kind),
             };
-            let listed = serde_json::to_string(&listed).unwrap_or_default();
-            Ok(Answer::Text(pieces(listed, &context.parts).await))
+            as_json(&listed, &context.parts).await
         }
-        Question::Logs => {
-            let lines = serde_json::to_string(&pooled_server.log.lines()).unwrap_or_default();
-            Ok(Answer::Text(pieces(lines, &context.parts).await))
-        }
+        Question::Logs => as_json(&pooled_server.log.lines(), &context.parts).await,
         Question::Piece { .. }
         | Question::Answered { .. }
         | Question::Watch { .. }
@@ -333,6 +332,12 @@ async fn run_long(
     };
     interim_messages.until(running, parts).await?;
     Ok(Answer::Done)
+}
+
+/// Answers with a value as JSON text.
+async fn as_json(value: &(impl Serialize + Sync), parts: &Parts) -> Answered {
+    let text = serde_json::to_string(value).unwrap_or_default();
+    Ok(Answer::Text(pieces(text, parts).await))
 }
 
 /// Sends the beginning of a long text in pieces; returns the rest, which fits into the answer.
@@ -493,8 +498,7 @@ async fn watch(
         uris,
         context.deadline,
     );
-    let refused = serde_json::to_string(&watching.await?).unwrap_or_default();
-    Ok(Answer::Text(pieces(refused, &context.parts).await))
+    as_json(&watching.await?, &context.parts).await
 }
 
 /// The connection that answers a question.
@@ -508,12 +512,12 @@ fn connection_key_of(question: &Question) -> ConnectionKey {
         | Question::ReadyFor {
             connection_key,
             client,
-        } => of_process(ConnectionKey {
+        } => ConnectionKey {
             profile: connection_key.profile.with_extensions_in(client),
             ..connection_key.clone()
-        }),
+        },
         Question::Notify { connection_key, .. } | Question::List { connection_key, .. } => {
-            of_process(connection_key.clone())
+            connection_key.clone()
         }
         _ => ConnectionKey::SHARED,
     }

@@ -77,7 +77,7 @@ pub(super) async fn finish_calls(connection_pool: &UpstreamConnectionPool, deadl
         .all()
         .into_iter()
         .chain(connection_pool.finishing.all());
-    let placed = all.filter(|pooled_server| pooled_server.is_placed());
+    let placed = all.filter(|pooled_server| pooled_server.is_placed() || pooled_server.is_placed_session());
     let with_calls = placed.map(|pooled_server| {
         let calls = pooled_server.calls.ids_at_work();
         (pooled_server, calls)

@@ -7,7 +7,7 @@
 //! Each server has an owner, the node that its address `upstream/NAME` belongs to. The connection of one principal or session has
 //! an address of its own, `upstream/NAME/DIGEST`. A process has its owners from the server's placement; each replica of a stateless
 //! server is an owner. Every other node forwards calls to an owner, byte for byte.
-//! Other HTTP servers are not placed: each node has its own connections to them.
+//! Each node has its own connections to other HTTP servers, but calls in a person's [session](super::session) take the same way.
 //!
 //! # Layout
 //! - `server`: [`PlacedServer`], a server on any node: finds its owner, and follows it when it moves
@@ -43,7 +43,7 @@ use troupe_protocol::cluster::{Address, EntityKind};
 use troupe_protocol::id::NodeId;
 use troupe_protocol::server::{ServerName, Transport};
 
-use crate::upstream::call::connection_key::{ConnectionKey, Identity};
+use crate::upstream::call::connection_key::Identity;
 
 pub(super) use finishing::FinishingServers;
 pub(super) use host::UpstreamsHost;
@@ -83,18 +83,6 @@ fn route(
 /// Whether a server with this transport is a process, of which the cluster runs one.
 pub(super) fn is_process(transport: &Transport) -> bool {
     matches!(transport, Transport::Stdio { .. })
-}
-
-/// The capabilities that a shared process learns for clients with these capabilities. `roots` is never among them:
-/// servers replace the folders that the administrator set by those of the client, for all users of the process.
-pub(super) fn of_process(connection_key: ConnectionKey) -> ConnectionKey {
-    if connection_key.profile.has_roots_of_one_client() {
-        return connection_key;
-    }
-    ConnectionKey {
-        profile: connection_key.profile.without_roots(),
-        ..connection_key
-    }
 }
 
 /// Why no node runs a server whose node is away, and what to do.

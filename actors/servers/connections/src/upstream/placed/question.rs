@@ -84,6 +84,8 @@ pub(super) enum Question {
         asked_in: u128,
         takes_questions: bool,
     },
+    /// A call of the shared process needs the newer era: [`Answer::Text`] with the `UpstreamInfo` after a possible restart. Format 5.
+    NewerEra,
 }
 
 /// The id that a node gives a request: the first half identifies the caller, the rest is random.

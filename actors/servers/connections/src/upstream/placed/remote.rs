@@ -26,6 +26,7 @@ use crate::upstream::call::connection_key::{ConnectionKey, Identity};
 use crate::upstream::call::lists::Lists;
 use crate::upstream::call::retry;
 use crate::upstream::messages::CallOptions;
+use crate::upstream::params::Envelope;
 use crate::upstream::to_client::of_session::SessionNews;
 use crate::upstream::to_client::watch::Refused;
 use crate::upstream::transport::frame;
@@ -136,6 +137,19 @@ impl Remote {
         Ok(info)
     }
 
+    /// Tells the owner that a call of the shared process needs the newer era; returns the server's information afterwards.
+    pub(super) async fn use_newer_era(
+        &self,
+        deadline: Deadline,
+    ) -> Result<Arc<UpstreamInfo>, RemoteCallError> {
+        let address = self.address(&ConnectionKey::SHARED);
+        let text = self
+            .text(&address, method::DISCOVER, Question::NewerEra, deadline)
+            .await?;
+        let info = serde_json::from_str(&text).map_err(|error| self.garbled(&error))?;
+        Ok(Arc::new(info))
+    }
+
     /// The server has restarted or ended: its information may have changed.
     pub fn forget_infos(&self) {
         self.infos.lock().clear();
@@ -146,13 +160,13 @@ impl Remote {
     pub(super) async fn request(
         self: &Arc<Self>,
         method: &str,
-        params: Option<&RawValue>,
+        envelope: Envelope<'_>,
         (connection_key, replica): (&ConnectionKey, Option<NodeId>),
         options: &CallOptions,
     ) -> Result<RawReply, RemoteCallError> {
         let call = NewCall {
             method: method.into(),
-            name: frame::name_of(method, params),
+            name: envelope.subject(method),
             principal: options.principal.clone(),
             correlation_id: troupe_runtime::trace::current().map(|context| context.correlation_id),
             progress: None,
@@ -165,7 +179,7 @@ impl Remote {
         let id = open.id;
         tokio::select! {
             biased;
-            reply = self.exchange(id, method, params, (connection_key, replica), options) => reply,
+            reply = self.exchange(id, method, envelope, (connection_key, replica), options) => reply,
             Ok(()) = &mut open.cancelled => Err(RemoteCallError::Final(UpstreamError::Cancelled {
                 server: self.name.clone(),
                 method: method.to_owned(),
@@ -180,16 +194,16 @@ impl Remote {
         self: &Arc<Self>,
         call: u64,
         method: &str,
-        params: Option<&RawValue>,
+        envelope: Envelope<'_>,
         (connection_key, replica): (&ConnectionKey, Option<NodeId>),
         options: &CallOptions,
     ) -> Result<RawReply, RemoteCallError> {
         let needs_progress = options.needs_progress(method);
-        let needs_token = needs_progress && params.and_then(frame::progress_token).is_none();
+        let needs_token = needs_progress && envelope.progress_token().is_none();
         let with_token = needs_token
-            .then(|| frame::with_progress_token(params, call))
+            .then(|| frame::with_progress_token(envelope.params, call))
             .flatten();
-        let params = with_token.as_deref().or(params);
+        let params = with_token.as_deref().or(envelope.params);
         let request = question::request_id(options.caller());
         let address = &route(&self.cluster, &self.name, &connection_key.identity, replica);
         let question = Question::Request {

@@ -8,6 +8,7 @@ use serde_json::value::RawValue;
 use troupe_cluster::{ActorLocation, Nowhere};
 use troupe_outbound::UpstreamError;
 use troupe_policy::{CALLS, CallGate};
+use troupe_protocol::cluster::ClusterFormat;
 use troupe_protocol::error::Code;
 use troupe_protocol::id::NodeId;
 use troupe_protocol::jsonrpc::RawReply;
@@ -21,12 +22,13 @@ use super::attempts::{Attempts, here, is_not_started, is_repeatable};
 use super::leaving::moving_away;
 use super::remote::{Remote, RemoteCallError};
 use super::replicas::Chosen;
-use super::{of_process, route, why_away};
+use super::{route, why_away};
 use crate::upstream::call::connection_key::{ConnectionKey, Identity};
 use crate::upstream::call::connection_pool::UpstreamConnectionPool;
 use crate::upstream::call::pooled_server::{PooledServer, traced};
 use crate::upstream::long::{Order, RunnerEnd};
 use crate::upstream::messages::CallOptions;
+use crate::upstream::params::Envelope;
 use crate::upstream::to_client::watch::Refused;
 
 /// A server on any node. Each use locates it again.
@@ -112,34 +114,28 @@ impl PlacedServer {
     /// The same for these clients.
     pub fn for_clients(&self, connection_key: ConnectionKey) -> Self {
         Self {
-            connection_key: of_process(connection_key),
+            connection_key,
             ..self.clone()
         }
     }
 
-    /// The same over a process of these clients that uses this era.
-    ///
-    /// If there is none: the server does not support the era, or a node of the cluster does not know it.
-    pub async fn in_era(
-        &self,
-        era: Era,
-        connection_key: ConnectionKey,
-        deadline: Deadline,
-    ) -> Result<Self, UpstreamError> {
-        let connection_key = of_process(connection_key);
-        let none = || UpstreamError::Unreachable {
-            server: self.name.clone(),
-            reason: format!("the server does not use the {era} era"),
+    /// The shared process after it was told that a call needs the newer era, if it uses that era then.
+    pub async fn in_newer_era(&self, deadline: Deadline) -> Option<Self> {
+        let pool = &self.connection_pool;
+        let info = match self.place() {
+            ServerLocation::Here => self
+                .pooled_server(deadline)
+                .await
+                .ok()?
+                .use_newer_era(deadline)
+                .await
+                .ok()?,
+            ServerLocation::At(_) if pool.cluster.membership().format() >= ClusterFormat::V5 => {
+                pool.remote(&self.name).use_newer_era(deadline).await.ok()?
+            }
+            ServerLocation::At(_) | ServerLocation::Nowhere(_) => return None,
         };
-        if !connection_key.profile.can_be_asked() {
-            return Err(none());
-        }
-        let info = info_for(&self.connection_pool, &self.name, &connection_key, deadline).await?;
-        if info.era != era {
-            return Err(none());
-        }
-        Ok(Self {
-            connection_key,
+        (info.era == Era::Modern).then(|| Self {
             own_info: Some(info),
             ..self.clone()
         })
@@ -195,7 +191,7 @@ impl PlacedServer {
     pub async fn request(
         &self,
         method: &str,
-        params: Option<&RawValue>,
+        envelope: Envelope<'_>,
         options: CallOptions,
     ) -> Result<RawReply, UpstreamError> {
         let mut attempts = Attempts::new(&self.connection_pool, &self.name, options.deadline);
@@ -213,13 +209,13 @@ impl PlacedServer {
                 }
                 ServerLocation::Here => match self.pooled_server(options.connect_deadline()).await {
                     Ok(pooled_server) => pooled_server
-                        .request_filtered(method, params, options.clone())
+                        .request_filtered(method, envelope, options.clone())
                         .await
                         .map_err(|error| here(&pooled_server, error)),
                     Err(trouble) => Err(trouble),
                 },
                 ServerLocation::At(node) => {
-                    let outcome = self.request_remotely(method, params, replica, &options).await;
+                    let outcome = self.request_remotely(method, envelope, replica, &options).await;
                     if matches!(outcome, Err(RemoteCallError::Lost(_))) && std::mem::take(&mut is_to_note) {
                         self.gate().meter().interruptions.note(node, Some(&self.name));
                     }
@@ -244,7 +240,7 @@ impl PlacedServer {
             let mut may_repeat = false;
             if let RemoteCallError::Lost(UpstreamError::Died { retryable, .. }) = &mut trouble {
                 let remote = self.connection_pool.remote(&self.name);
-                let request = (method, params);
+                let request = (method, envelope.params);
                 // Boxed, so that requests do not reserve memory for a rare case.
                 may_repeat = Box::pin(is_repeatable(self, &remote, request, options.deadline)).await;
                 *retryable = may_repeat;
@@ -257,7 +253,7 @@ impl PlacedServer {
     async fn request_remotely(
         &self,
         method: &str,
-        params: Option<&RawValue>,
+        envelope: Envelope<'_>,
         replica: Option<NodeId>,
         options: &CallOptions,
     ) -> Result<RawReply, RemoteCallError> {
@@ -265,7 +261,7 @@ impl PlacedServer {
         let mut trouble = None;
         let work = async {
             let reply = remote
-                .request(method, params, (&self.connection_key, replica), options)
+                .request(method, envelope, (&self.connection_key, replica), options)
                 .await;
             reply.map_err(|met| {
                 let error = met.error().clone();
@@ -274,7 +270,7 @@ impl PlacedServer {
             })
         };
         let path = self.connection_pool.supervisor.path().child(&self.name);
-        let name = crate::upstream::transport::frame::name_of(method, params);
+        let name = envelope.subject(method);
         let reply = traced(
             &self.connection_pool.system,
             &path,
@@ -365,6 +361,8 @@ impl PlacedServer {
         let epoch = remote.lists.epoch(kind);
         let (items, is_private) = remote.list(kind, &self.connection_key, deadline).await?;
         remote.lists.note_private(kind, is_private);
+        self.connection_pool
+            .cache_remote_list(&self.name, kind, &items, is_private);
         if kind == ListKind::Tools {
             remote.lists.note_repeatable(&items);
         }

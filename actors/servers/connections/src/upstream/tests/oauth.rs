@@ -577,6 +577,9 @@ async fn nobody_is_told_to_log_in_during_an_outage_of_the_token_endpoint() {
     for _ in 0..2 {
         let error = bed.call("guarded", "x").await.unwrap_err();
         assert_eq!(error.code(), Code::UpstreamUnreachable, "{error}");
-        assert!(error.to_string().contains("authorization server is unavailable"), "{error}");
+        assert!(
+            error.to_string().contains("authorization server is unavailable"),
+            "{error}"
+        );
     }
 }

@@ -39,6 +39,7 @@ use crate::upstream::call::connection_key::ConnectionKey;
 use crate::upstream::call::connection_pool::UpstreamConnectionPool;
 use crate::upstream::call::pooled_server::PooledServer;
 use crate::upstream::messages::{CallOptions, UpstreamEvent};
+use crate::upstream::params::Envelope;
 use crate::upstream::placed::{self, watch_remotely};
 use crate::upstream::transport::connection::Connection;
 use wants::Wants;
@@ -343,7 +344,7 @@ async fn make(
         })?;
     let made = &mut *made;
     subscriptions.has_changed.store(false, Ordering::Release);
-    if connection_pool.is_placed(name)
+    if (connection_pool.is_placed(name) || connection_pool.locate_session(name, key).is_some())
         && let ActorLocation::At(node, _) = connection_pool
             .cluster
             .locate(&placed::address_of(name, &key.identity))
@@ -425,7 +426,8 @@ impl Subscribes for Arc<PooledServer> {
         Box::pin(async move {
             let params = to_raw_value(&serde_json::json!({ "uri": uri })).ok();
             let options = CallOptions::own(deadline);
-            self.request_filtered(method, params.as_deref(), options).await
+            self.request_filtered(method, Envelope::read(params.as_deref()), options)
+                .await
         })
     }
 }

@@ -267,6 +267,14 @@ impl Connection {
         matches!(self.link, Link::Sse(_))
     }
 
+    /// The link to a server with Streamable HTTP.
+    pub fn http_link(&self) -> Option<&HttpLink> {
+        match &self.link {
+            Link::Http(link) => Some(link),
+            _ => None,
+        }
+    }
+
     /// Allows the server's next process to start while this one still runs.
     pub fn allow_next_process(&self) {
         if let Link::Stdio(link) = &self.link {

@@ -1,6 +1,6 @@
-//! Stands in for a process that is stopped while idle: answers health checks and lists with the last replies of the process.
+//! Stands in for a process that is stopped while idle: answers health checks with its last handshake, and lists with its last lists.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, HashMap};
 use std::io;
 use std::path::Path;
 use std::sync::Arc;
@@ -14,24 +14,24 @@ use troupe_runtime::Deadline;
 
 use super::connection::Connection;
 use crate::upstream::call::calls::CallTable;
-use crate::upstream::call::lists::{PAGES_MAX, params_with_cursor, read_page};
+use crate::upstream::call::lists::{GivenList, KINDS};
 use crate::upstream::failure::Failure;
 
-const LISTS: [ListKind; 4] = [
-    ListKind::Tools,
-    ListKind::Resources,
-    ListKind::ResourceTemplates,
-    ListKind::Prompts,
-];
-const BYTES_MAX: usize = 16 * 1024 * 1024;
+/// How long a modern client may cache a list of a stopped process. The list changes only after a call.
+const LIST_TTL_MS: u64 = 60_000;
 
 #[derive(Serialize, Deserialize)]
 pub(in crate::upstream) struct Recording {
     /// The digest of the settings with which the process ran.
     settings: String,
     pub info: UpstreamInfo,
-    /// Results and errors, by method and cursor.
-    replies: BTreeMap<String, Result<Box<RawValue>, Box<RawValue>>>,
+    /// The result or error of `server/discover`, for a modern server.
+    discovery: Option<Result<Box<RawValue>, Box<RawValue>>>,
+    /// The server's words for each list that it has rejected, by method.
+    pub rejections: BTreeMap<String, String>,
+    /// They are not in the file, but among the [stored lists](crate::upstream::StoredLists).
+    #[serde(skip)]
+    pub lists: HashMap<ListKind, GivenList>,
 }
 
 /// Whether a request only checks or describes a server. Others keep its process running, or start it.
@@ -39,15 +39,11 @@ pub(in crate::upstream) fn is_recorded(requested: &str) -> bool {
     matches!(
         requested,
         method::PING | method::DISCOVER | method::LOGGING_SET_LEVEL
-    ) || LISTS.iter().any(|kind| kind.method() == requested)
-}
-
-fn key(method: &str, params: Option<&RawValue>) -> String {
-    let cursor = params.and_then(|params| edit::string_member(params, "cursor"));
-    format!("{method} {}", cursor.unwrap_or_default())
+    ) || KINDS.iter().any(|kind| kind.method() == requested)
 }
 
 impl Recording {
+    /// The handshake of a process, without its lists.
     pub async fn of(
         connection: &Connection,
         calls: &Arc<CallTable>,
@@ -56,68 +52,67 @@ impl Recording {
     ) -> Result<Self, Failure> {
         let mut info = UpstreamInfo::clone(&connection.info);
         info.process.is_idle = true;
-        let lists = LISTS
-            .into_iter()
-            .filter(|kind| *kind == ListKind::Tools || info.offers(*kind));
-        let discovery = (info.era == Era::Modern).then_some((method::DISCOVER, None));
-        let requests: Vec<_> = lists
-            .map(|kind| (kind.method(), Some(kind)))
-            .chain(discovery)
-            .collect();
-        let (mut replies, mut bytes) = (BTreeMap::new(), 0);
-        for (method, kind) in requests {
-            let mut params = None;
-            for _ in 0..PAGES_MAX {
-                let key = key(method, params.as_deref());
-                let reply = match connection
-                    .own_request(calls, method, params.as_deref(), deadline)
-                    .await?
-                {
-                    RawReply::Result(result) => Ok(result),
-                    RawReply::Error(error) => Err(error),
-                };
-                let (Ok(text) | Err(text)) = &reply;
-                bytes += text.get().len();
-                if bytes > BYTES_MAX {
-                    return Err(Failure::TooLarge(BYTES_MAX));
-                }
-                let page = kind
-                    .zip(reply.as_ref().ok())
-                    .and_then(|(kind, result)| read_page(kind, result));
-                params = page.and_then(|page| params_with_cursor(&page.next_cursor?));
-                if replies.insert(key, reply).is_some() || params.is_none() {
-                    break;
-                }
-            }
+        let mut discovery = None;
+        if info.era == Era::Modern {
+            let reply = connection.own_request(calls, method::DISCOVER, None, deadline);
+            discovery = Some(match reply.await? {
+                RawReply::Result(result) => Ok(result),
+                RawReply::Error(error) => Err(error),
+            });
         }
         Ok(Self {
             settings,
             info,
-            replies,
+            discovery,
+            rejections: BTreeMap::new(),
+            lists: HashMap::new(),
         })
+    }
+
+    /// The lists that the process has, and has not rejected.
+    pub fn kinds(&self) -> Vec<ListKind> {
+        let mut kinds = KINDS.to_vec();
+        kinds.retain(|kind| *kind == ListKind::Tools || self.info.offers(*kind));
+        kinds.retain(|kind| !self.rejections.contains_key(kind.method()));
+        kinds
     }
 
     /// The reply to a request for which [`is_recorded`] holds.
     pub fn reply(&self, requested: &str, params: Option<&RawValue>) -> Result<RawReply, Failure> {
         let json =
             |text: String| RawValue::from_string(text).map_err(|error| Failure::Protocol(error.to_string()));
-        let error = |code, message| {
+        let error = |code, message: &str| {
             json(serde_json::json!({ "code": code, "message": message }).to_string()).map(RawReply::Error)
         };
-        match self.replies.get(&key(requested, params)) {
-            Some(Ok(result)) => Ok(RawReply::Result(result.clone())),
-            Some(Err(error)) => Ok(RawReply::Error(error.clone())),
-            None if matches!(requested, method::PING | method::LOGGING_SET_LEVEL) => {
-                json("{}".to_owned()).map(RawReply::Result)
+        if let Some((kind, list)) = self.lists.iter().find(|(kind, _)| kind.method() == requested) {
+            let cursor = params.and_then(|params| edit::string_member(params, "cursor"));
+            if cursor.is_some_and(|cursor| !cursor.is_empty()) {
+                return error(code::INVALID_PARAMS, "Invalid cursor");
             }
-            None if self.replies.contains_key(&key(requested, None)) => {
-                error(code::INVALID_PARAMS, "Invalid cursor")
-            }
-            None => error(code::METHOD_NOT_FOUND, "Method not found"),
+            return json(self.page(*kind, list)).map(RawReply::Result);
+        }
+        if let Some(reason) = self.rejections.get(requested) {
+            return error(code::INTERNAL_ERROR, reason);
+        }
+        match (requested, &self.discovery) {
+            (method::DISCOVER, Some(Ok(result))) => Ok(RawReply::Result(result.clone())),
+            (method::DISCOVER, Some(Err(error))) => Ok(RawReply::Error(error.clone())),
+            (method::PING | method::LOGGING_SET_LEVEL, _) => json("{}".to_owned()).map(RawReply::Result),
+            _ => error(code::METHOD_NOT_FOUND, "Method not found"),
         }
     }
 
-    /// The recording in a file, if the process ran with the same settings.
+    /// A whole list as one page.
+    fn page(&self, kind: ListKind, list: &GivenList) -> String {
+        let items = format!(r#""{}":{}"#, kind.member(), list.to_json());
+        if self.info.era == Era::Legacy {
+            return format!("{{{items}}}");
+        }
+        let scope = if list.is_private { "private" } else { "public" };
+        format!(r#"{{"resultType":"complete","ttlMs":{LIST_TTL_MS},"cacheScope":"{scope}",{items}}}"#)
+    }
+
+    /// The handshake in a file, if the process ran with the same settings.
     pub async fn read(file: &Path, settings: &str) -> Option<Self> {
         let recording: Self = serde_json::from_slice(&tokio::fs::read(file).await.ok()?).ok()?;
         (recording.settings == settings).then_some(recording)

@@ -15,8 +15,10 @@ use super::stdio::installations::Installations;
 use super::stdio::package_locks::PackageLocks;
 use super::stdio::process::ProcessLimits;
 use super::stdio::server_files::ServerFiles;
+use crate::upstream::call::lists::StoredLists;
 use crate::upstream::credentials::oauth::Bearer;
 use crate::upstream::lifecycle::orphans::OrphanGuard;
+use crate::upstream::session::StoredSessions;
 
 /// A transport with resolved secrets. It implements neither `Debug` nor `Serialize`, because it contains secrets in
 /// clear text.
@@ -179,6 +181,10 @@ pub struct UpstreamSettings {
     pub server_files: Option<Arc<ServerFiles>>,
     /// Without them, each node resolves the versions of packages by itself.
     pub package_locks: Option<Arc<PackageLocks>>,
+    /// Without them, a session at a server ends with its connection.
+    pub stored_sessions: Option<Arc<StoredSessions>>,
+    /// Without them, nothing answers for a server that is late with a list.
+    pub stored_lists: Option<Arc<StoredLists>>,
 }
 
 impl UpstreamSettings {
@@ -216,6 +222,8 @@ impl Default for UpstreamSettings {
             installations: Arc::default(),
             server_files: None,
             package_locks: None,
+            stored_sessions: None,
+            stored_lists: None,
         }
     }
 }

@@ -168,15 +168,6 @@ pub(in crate::upstream) fn with_progress_token(
     RawValue::from_string(edit::with_meta(params, &edits)).ok()
 }
 
-/// The caller's progress token.
-pub(in crate::upstream) fn progress_token(params: &RawValue) -> Option<Box<RawValue>> {
-    if !edit::may_have(params.get(), meta::PROGRESS_TOKEN) {
-        return None;
-    }
-    let [token] = edit::find_in(params, "_meta", [meta::PROGRESS_TOKEN]);
-    token.map(ToOwned::to_owned)
-}
-
 /// The name or URI in the request, for methods that have one.
 pub(in crate::upstream) fn name_of(method: &str, params: Option<&RawValue>) -> Option<CompactString> {
     header::name_of(method, params).map(CompactString::from)
@@ -186,6 +177,7 @@ pub(in crate::upstream) fn name_of(method: &str, params: Option<&RawValue>) -> O
 mod tests {
     #![allow(clippy::unwrap_used)]
     use super::*;
+    use crate::upstream::Envelope;
 
     fn raw(text: &str) -> Box<RawValue> {
         RawValue::from_string(text.to_owned()).unwrap()
@@ -193,7 +185,11 @@ mod tests {
 
     #[test]
     fn the_progress_token_is_the_member_of_meta_however_its_name_is_written() {
-        let token = |params: &str| progress_token(&raw(params)).map(|token| token.get().to_owned());
+        let token = |params: &str| {
+            Envelope::read(Some(&raw(params)))
+                .progress_token()
+                .map(|token| token.get().to_owned())
+        };
         assert_eq!(token(r#"{"_meta":{"progressToken":7}}"#).unwrap(), "7");
         assert_eq!(token(r#"{"_meta":{"progress\u0054oken":7}}"#).unwrap(), "7");
         assert_eq!(token(r#"{"arguments":{"progressToken":7},"_meta":{}}"#), None);

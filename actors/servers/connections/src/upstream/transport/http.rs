@@ -11,7 +11,7 @@ use std::time::Duration;
 use arc_swap::ArcSwapOption;
 use parking_lot::RwLock;
 use reqwest::Method;
-use reqwest::header::HeaderMap;
+use reqwest::header::{HeaderMap, HeaderValue};
 use tokio::task::JoinSet;
 use tokio_util::task::AbortOnDropHandle;
 use troupe_outbound::caller_name::CallerHeaders;
@@ -42,7 +42,7 @@ mod step_up;
 mod transport;
 mod unknown_session;
 
-use exchange::HttpLinkState;
+use exchange::{HttpLinkState, Session};
 pub use mirror::ParamHeaders;
 pub(in crate::upstream) use mirror::{Mirror, check, check_call, headers_for, mirrors_of};
 pub(in crate::upstream) use sse::SseLink;
@@ -152,6 +152,32 @@ impl HttpLink {
         self.link_state.session.load().is_some()
     }
 
+    /// The ID of that session.
+    pub fn session_id(&self) -> Option<HeaderValue> {
+        Some(self.link_state.session.load().as_ref()?.id.clone())
+    }
+
+    /// Sends further requests in the MCP session with this ID.
+    pub fn resume_session(&self, id: &str) -> Result<(), Failure> {
+        let id = HeaderValue::from_str(id).map_err(|error| Failure::Protocol(error.to_string()))?;
+        self.link_state.target.bind();
+        self.link_state.session.store(Some(Arc::new(Session::new(id))));
+        Ok(())
+    }
+
+    /// Forgets the MCP session, which stays open at the server.
+    pub fn leave_session(&self) {
+        self.link_state.session.store(None);
+    }
+
+    /// Runs requests that do not belong to the MCP session. Only for the handshake, when there are no others.
+    pub async fn outside_session<T>(&self, requests: impl Future<Output = T>) -> T {
+        let session = self.link_state.session.swap(None);
+        let outcome = requests.await;
+        self.link_state.session.store(session);
+        outcome
+    }
+
     /// Sends `initialize` for clients with these capabilities, and stores the MCP session that the server opens.
     pub async fn initialize(
         &self,
@@ -221,6 +247,14 @@ impl HttpLink {
     pub async fn close(&self) {
         drop(self.listening.lock().take());
         drop(self.listening_to_resources.lock().take());
+        self.end_session().await;
+        self.link_state
+            .connection_context
+            .lost("the connection was closed");
+    }
+
+    /// Ends the MCP session at the server, if there is one.
+    pub async fn end_session(&self) {
         if let Some(session) = self.link_state.session.swap(None) {
             let target = &self.link_state.target;
             let headers = [
@@ -232,9 +266,6 @@ impl HttpLink {
             // Servers need not support this, so a failure is ignored.
             let _ = tokio::time::timeout(FAREWELL_TIMEOUT, farewell).await;
         }
-        self.link_state
-            .connection_context
-            .lost("the connection was closed");
     }
 }
 

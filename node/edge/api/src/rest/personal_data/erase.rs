@@ -20,10 +20,12 @@ pub const ERASURE_PATH: &str = "/api/v1/users/{name}/erasure";
 const NODES_FINISH_WITHIN: Duration = Duration::from_secs(120);
 const LOOK_EVERY: Duration = Duration::from_millis(100);
 /// Trees whose records go with their owner, and where they have its identity.
-const REQUESTS: [(&str, &str); 3] = [
+const REQUESTS: [(&str, &str); 5] = [
     ("approvals", "/identity"),
     ("catalog_requests", "/identity"),
     ("mcp_sessions", "/owner"),
+    ("server_sessions", "/owner"),
+    ("server_lists", "/owner"),
 ];
 
 pub(super) fn routes() -> OpenApiRouter<ApiState> {

@@ -23,14 +23,14 @@ use serde::Deserialize;
 use troupe_edge::extract::DocumentJson;
 use troupe_edge::state::Missing;
 use troupe_edge::{ApiError, ApiJson, ApiPath, ApiQuery, ApiResult, Caller};
-use troupe_outbound::ConnectOptions;
+use troupe_outbound::{ConnectOptions, EraPolicy};
 use troupe_protocol::{
     access::Role,
     error::Code,
     health::{HealthHistory, HealthReport, HealthStatus, TestReport},
     server::{
-        Audience, ImportReport, ImportSource, NewServer, ServerDetail, ServerName, ServerPage, ServerPatch,
-        ServerQuery, ServerSummary, Sharing,
+        Audience, Generation, ImportReport, ImportSource, NewServer, Operation, ServerDetail, ServerName,
+        ServerPage, ServerPatch, ServerQuery, ServerSummary, Sharing,
     },
 };
 use troupe_registry::{ImportContext, RegistryError, account_origin, changed_sandbox, transport_to_test};
@@ -353,7 +353,18 @@ async fn test_server(
         .start_timeout_ms
         .filter(|ms| *ms > 0)
         .map(Duration::from_millis);
+    let era_policy = match new.command {
+        Some(_) => EraPolicy::of_command(&Operation {
+            generation: new.generation.or(Some(Generation::Auto)),
+            stateless: new.stateless.unwrap_or_default(),
+            sharing: new.sharing.unwrap_or_default(),
+            process_per_capabilities: new.process_per_capabilities.unwrap_or_default(),
+            ..Default::default()
+        }),
+        None => EraPolicy::of_url(new.generation),
+    };
     let options = ConnectOptions {
+        era_policy,
         has_one_process: new.command.is_some()
             && new.process_per_capabilities != Some(true)
             && new.sharing != Some(Sharing::PerSession),
@@ -394,6 +405,7 @@ async fn probe_server(
     if name.is_builtin() {
         return Ok(Json(detail_of(&state, &name, &caller).await?.health));
     }
+    state.upstreams.renew_lists(&name).await;
     Ok(Json(probe(&state, &name, &caller).await?))
 }
 

@@ -138,7 +138,7 @@ async fn through_gateway(
             capabilities: Default::default(),
         },
         method: method::TOOLS_CALL.into(),
-        params: serde_json::value::to_raw_value(params).ok(),
+        params: serde_json::value::to_raw_value(params).ok().map(Into::into),
         notifications: None,
         session: None,
         param_headers: None,

@@ -26,6 +26,7 @@ use super::server::UpstreamHandle;
 use crate::upstream::call::connection_key::OnBehalfOf;
 use crate::upstream::long::Runner;
 use crate::upstream::messages::CallOptions;
+use crate::upstream::params::Envelope;
 use crate::upstream::to_client::questions::{Question, QuestionsTo};
 
 /// Why a request is not sent to its server.
@@ -86,7 +87,9 @@ impl UpstreamHandle {
         runner: Option<&Runner>,
     ) -> Result<RawReply, UpstreamError> {
         let Some(principal) = options.principal.clone() else {
-            return self.request_directly(method, params.as_deref(), options).await;
+            return self
+                .request_directly(method, Envelope::read(params.as_deref()), options)
+                .await;
         };
         let (gate, deadline) = (self.gate(), options.deadline);
         // Moved, not cloned: only the gate and the guards read them.

@@ -127,6 +127,12 @@ impl UpstreamsHandle {
     ) -> Result<CompletedLogin, LoginError> {
         let logins = &self.connection_pool.logins;
         let completed = logins.complete(browser, state, code, issuer).await?;
+        // The login may be one of another account.
+        if let Some(stored) = &self.connection_pool.settings.stored_lists {
+            stored
+                .discard(&completed.server, completed.owner.as_deref())
+                .await;
+        }
         // Connections with personal accounts reconnect when their secrets change, on every node.
         if completed.owner.is_none() {
             reconnect(self.connection_pool.connections_to(&completed.server)).await;

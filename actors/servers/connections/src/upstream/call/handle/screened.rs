@@ -13,6 +13,7 @@ use troupe_runtime::Deadline;
 
 use super::server::UpstreamHandle;
 use crate::upstream::messages::CallOptions;
+use crate::upstream::params::Envelope;
 
 impl UpstreamHandle {
     /// As [`Self::forward`]; the caller receives everything but the reply through the screen.
@@ -34,8 +35,11 @@ impl UpstreamHandle {
                 (options.progress, to_caller, notifications) = (Some(sender), Some(progress), Some(receiver));
             }
         }
-        let mut forwarding =
-            pin!(self.forward(request.method, listed.as_deref().or(request.params), options));
+        let mut forwarding = pin!(self.forward(
+            request.method,
+            Envelope::read(listed.as_deref().or(request.params)),
+            options
+        ));
         let Some(screen) = screen else {
             return forwarding.await;
         };

@@ -6,24 +6,29 @@ use std::time::Duration;
 
 use serde_json::value::RawValue;
 use troupe_outbound::UpstreamError;
-use troupe_policy::{CallContext, CallGate, CallPermit, CallRefused, Denial, is_server_error};
+use troupe_policy::{CallContext, CallGate, CallPermit, CallRefused, CallSource, Denial, is_server_error};
 use troupe_protocol::access::ToolAnnotations;
 use troupe_protocol::error::{Code, Coded};
 use troupe_protocol::jsonrpc::{ErrorObject, RawReply, edit};
-use troupe_protocol::mcp::{Descriptor, Era, ListKind, PromptDescriptor, ResourceDescriptor, ToolDescriptor};
+use troupe_protocol::mcp::{
+    Descriptor, Era, ListKind, PromptDescriptor, ResourceDescriptor, ToolDescriptor, method,
+};
 use troupe_protocol::server::{ServerName, Transport};
 use troupe_protocol::upstream::UpstreamInfo;
 use troupe_runtime::{Deadline, OpaqueArc, boxed, boxed_future};
 
+use super::notices::is_with_notice;
+use crate::upstream::call::connection_key::ConnectionKey;
 use crate::upstream::call::connection_pool::UpstreamConnectionPool;
 use crate::upstream::call::pooled_server::PooledServer;
 use crate::upstream::messages::CallOptions;
+use crate::upstream::params::{Envelope, Params};
 use crate::upstream::placed::PlacedServer;
 use crate::upstream::transport::builtin::Builtin;
 use crate::upstream::transport::http::{self, ParamHeaders};
 
-/// How long a server's error waits for the list of its tools, which is usually cached.
-const LISTED_WITHIN: Duration = Duration::from_secs(1);
+/// How long a server's error or a notice waits for the list of the server's tools, which is usually cached.
+pub(super) const LISTED_WITHIN: Duration = Duration::from_secs(1);
 
 /// Handle of one server, valid across restarts of the server. Cheap to clone.
 #[derive(Clone)]
@@ -74,6 +79,16 @@ impl UpstreamHandle {
         }
     }
 
+    /// Who uses the connection of this handle.
+    pub(in crate::upstream) fn connection_key(&self) -> &ConnectionKey {
+        static OF_BUILTIN: ConnectionKey = ConnectionKey::SHARED;
+        match &self.target {
+            Target::Live { pooled_server, .. } => &pooled_server.connection_key,
+            Target::Placed(placed) => placed.connection_key(),
+            Target::Builtin(_) => &OF_BUILTIN,
+        }
+    }
+
     /// The server's information from its last start.
     pub fn info(&self) -> Arc<UpstreamInfo> {
         match &self.target {
@@ -115,28 +130,57 @@ impl UpstreamHandle {
     ///
     /// # Errors
     /// [`UpstreamError`]. A JSON-RPC error of the server is a reply.
-    #[boxed_future]
     pub async fn request(
         &self,
         method: &str,
         params: Option<Box<RawValue>>,
+        options: CallOptions,
+    ) -> Result<RawReply, UpstreamError> {
+        self.request_with(method, params.map(Params::from), options).await
+    }
+
+    /// As [`Self::request`], for parameters whose envelope is read already.
+    ///
+    /// # Errors
+    /// As [`Self::request`].
+    #[boxed_future]
+    pub async fn request_with(
+        &self,
+        method: &str,
+        params: Option<Params>,
         mut options: CallOptions,
     ) -> Result<RawReply, UpstreamError> {
-        if let Some(answer_within) = self.answer_within(method, params.as_deref()) {
-            return boxed(|| self.request_long(params, options, answer_within)).await;
+        let envelope = Envelope::of(params.as_ref());
+        let is_for_client = matches!(
+            options.source,
+            CallSource::Mcp | CallSource::Server | CallSource::Virtual(_)
+        );
+        let mut tool = None;
+        if is_for_client && method == method::TOOLS_CALL {
+            tool = envelope.subject(method);
         }
-        options.long_call = None;
-        if self.gate().is_guarded() {
+        let reply = if let Some(answer_within) = self.answer_within(method, envelope.params) {
+            boxed(|| self.request_long(params.map(Params::into_text), options, answer_within)).await?
+        } else if self.gate().is_guarded() {
+            options.long_call = None;
             // Boxed, so that requests on nodes without guards do not reserve memory for this future.
-            return boxed(|| self.request_guarded(method, params, options, None)).await;
+            boxed(|| self.request_guarded(method, params.map(Params::into_text), options, None)).await?
+        } else {
+            options.long_call = None;
+            self.request_directly(method, envelope, options).await?
+        };
+        match tool {
+            Some(tool) if is_with_notice(&reply) => {
+                Ok(boxed(|| self.with_structured_notice(&tool, reply)).await)
+            }
+            _ => Ok(reply),
         }
-        self.request_directly(method, params, options).await
     }
 
     pub(super) async fn request_directly(
         &self,
         method: &str,
-        params: Option<Box<RawValue>>,
+        envelope: Envelope<'_>,
         mut options: CallOptions,
     ) -> Result<RawReply, UpstreamError> {
         let principal = match self.gate().is_open() {
@@ -144,7 +188,7 @@ impl UpstreamHandle {
             false => options.principal.clone(),
         };
         let Some(principal) = principal else {
-            return self.forward(method, params.as_deref(), options).await;
+            return self.forward(method, envelope, options).await;
         };
         // Moved, not cloned: only the gate reads them.
         let (source, task_tool) = (std::mem::take(&mut options.source), options.task_tool.take());
@@ -152,14 +196,14 @@ impl UpstreamHandle {
         let request = CallContext {
             task_tool: task_tool.as_deref(),
             began: options.began,
-            ..CallContext::new(&source, &principal, self.name(), method, params.as_deref())
+            ..CallContext::new(&source, &principal, self.name(), method, envelope.params)
         };
         let entered = self.try_enter(&request, deadline).await;
         let refused = |refused: CallRefused| refused.into_error(request.server, request.subject());
         let mut permit = entered.map_err(refused)?;
         let reply = tokio::select! {
             biased;
-            reply = self.forward(method, params.as_deref(), options) => reply,
+            reply = self.forward(method, envelope, options) => reply,
             withdrawn = self.withdrawn(&request, &mut permit, deadline) => Err(withdrawn),
         };
         self.finish(permit, &reply, &request).await;
@@ -197,22 +241,26 @@ impl UpstreamHandle {
     pub(super) async fn forward(
         &self,
         method: &str,
-        params: Option<&RawValue>,
+        envelope: Envelope<'_>,
         options: CallOptions,
     ) -> Result<RawReply, UpstreamError> {
+        let open_long_calls = self.open_long_calls(method, &options);
+        if !open_long_calls.is_empty() {
+            boxed(|| self.note_change(envelope.params, open_long_calls)).await;
+        }
         match &self.target {
             Target::Live { pooled_server, .. } if pooled_server.connection_key.is_shared() => {
-                pooled_server.request_filtered(method, params, options).await
+                pooled_server.request_filtered(method, envelope, options).await
             }
             Target::Live {
                 connection_pool,
                 pooled_server,
                 ..
-            } => boxed(|| request_dedicated(connection_pool, pooled_server, method, params, options)).await,
+            } => boxed(|| request_dedicated(connection_pool, pooled_server, method, envelope, options)).await,
             Target::Placed(placed) => {
-                placed.for_account_owner(boxed(|| placed.request(method, params, options)).await)
+                placed.for_account_owner(boxed(|| placed.request(method, envelope, options)).await)
             }
-            Target::Builtin(builtin) => boxed(|| builtin.request(method, params, &options)).await,
+            Target::Builtin(builtin) => boxed(|| builtin.request(method, envelope.params, &options)).await,
         }
     }
 
@@ -423,11 +471,11 @@ async fn request_dedicated(
     connection_pool: &UpstreamConnectionPool,
     pooled_server: &Arc<PooledServer>,
     method: &str,
-    params: Option<&RawValue>,
+    envelope: Envelope<'_>,
     options: CallOptions,
 ) -> Result<RawReply, UpstreamError> {
     match pooled_server
-        .request_filtered(method, params, options.clone())
+        .request_filtered(method, envelope, options.clone())
         .await
     {
         // A connection that is about to close rejects new requests.
@@ -439,7 +487,7 @@ async fn request_dedicated(
                     options.connect_deadline(),
                 )
                 .await?;
-            pooled_server.request_filtered(method, params, options).await
+            pooled_server.request_filtered(method, envelope, options).await
         }
         reply => reply,
     }

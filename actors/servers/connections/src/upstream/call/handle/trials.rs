@@ -86,7 +86,9 @@ impl UpstreamsHandle {
                 on_notice: Arc::new(|_| {}),
                 settings: Arc::clone(&self.connection_pool.settings),
                 profile: Profile::NONE,
+                is_legacy: false,
                 identity: Identity::Everybody,
+                session: None,
                 options,
                 processes: None,
                 startup: Arc::new(Startup::new(

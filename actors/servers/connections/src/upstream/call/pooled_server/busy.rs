@@ -10,6 +10,7 @@ use troupe_protocol::jsonrpc::RawReply;
 
 use super::PooledServer;
 use crate::upstream::messages::CallOptions;
+use crate::upstream::params::Envelope;
 
 /// The result of a health check that the node has answered for a busy process.
 pub(crate) const BUSY_RESULT: &str = r#"{"_meta":{"troupe/busy":true}}"#;
@@ -35,7 +36,7 @@ impl PooledServer {
         };
         tokio::select! {
             biased;
-            reply = self.request_traced(method, params, options) => reply,
+            reply = self.request_traced(method, Envelope::read(params), options) => reply,
             Ok(result) = busy, if self.is_process() => Ok(RawReply::Result(result)),
         }
     }

@@ -1,5 +1,5 @@
 //! Stops a process that is not called, and starts it at the next call. A dormant connection stands in for it, so the server stays online
-//! with its lists. The lists are also kept in a file, so that a node starts without its idle processes.
+//! with its lists. Its handshake is kept in a file and its lists are stored, so that a node starts without its idle processes.
 
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -8,10 +8,11 @@ use std::time::Duration;
 
 use sha2::{Digest, Sha256};
 use troupe_outbound::UpstreamError;
-use troupe_protocol::mcp::Era;
+use troupe_protocol::mcp::{Era, method};
 use troupe_runtime::Deadline;
 
 use super::PooledServer;
+use crate::upstream::call::lists::{GivenList, ListKey};
 use crate::upstream::transport::connection::{Connection, Link};
 use crate::upstream::transport::connection_context::{ConnectionContext, OnNotice};
 use crate::upstream::transport::dormant::{Recording, is_recorded};
@@ -20,7 +21,7 @@ use crate::upstream::transport::frame::Dialect;
 /// The time for which a process runs without any call, and after which a busy one is looked at again.
 const LOOK_AFTER_MAX: Duration = Duration::from_secs(5);
 const RECORD_WITHIN: Duration = Duration::from_secs(30);
-const FILE: &str = "lists.json";
+const FILE: &str = "handshake.json";
 
 impl PooledServer {
     /// The time after its start at which a process may stop; `None` if it keeps running.
@@ -58,33 +59,56 @@ impl PooledServer {
         }
     }
 
-    /// Reads the lists of the process, and keeps them in the file.
-    pub async fn record(&self, connection: &Connection) -> Option<Recording> {
-        let recording = Recording::of(
-            connection,
-            &self.calls,
-            self.settings_digest(),
-            Deadline::within(RECORD_WITHIN),
-        )
-        .await;
-        let not_read = |reason| {
-            self.log.note(&format!(
-                "the idle process keeps running, because its lists cannot be read: {reason}"
-            ))
+    /// Reads the handshake and the lists of the process, and keeps the handshake in the file.
+    pub async fn record(self: &Arc<Self>, connection: &Connection) -> Option<Recording> {
+        let recording = match self.read_recording(connection).await {
+            Ok(recording) => recording,
+            Err(error) => {
+                self.log.note(&format!(
+                    "the idle process keeps running, because its lists cannot be read: {error}"
+                ));
+                return None;
+            }
         };
-        let recording = recording.map_err(|failure| not_read(failure.reason())).ok()?;
-        if let Some(file) = self.lists_file()
+        if let Some(file) = self.handshake_file()
             && let Err(error) = recording.write(&file).await
         {
-            tracing::debug!(server = %self.name, %error, "cannot keep the lists of an idle server");
+            tracing::debug!(server = %self.name, %error, "cannot keep the handshake of an idle server");
         }
         Some(recording)
     }
 
-    /// The lists in the file, if the server's settings are unchanged.
+    async fn read_recording(self: &Arc<Self>, connection: &Connection) -> Result<Recording, UpstreamError> {
+        let deadline = Deadline::within(RECORD_WITHIN);
+        let recording = Recording::of(connection, &self.calls, self.settings_digest(), deadline).await;
+        let mut recording = recording.map_err(|failure| failure.into_error(&self.name, method::DISCOVER))?;
+        for kind in recording.kinds() {
+            // The process may have changed a list without announcing it.
+            self.lists.forget(kind);
+            match self.list(kind, deadline).await {
+                Ok(items) => {
+                    let is_private = self.lists.is_private(kind);
+                    recording.lists.insert(kind, GivenList { items, is_private });
+                }
+                Err(UpstreamError::Rejected { reason, .. } | UpstreamError::Protocol { reason, .. }) => {
+                    recording.rejections.insert(kind.method().to_owned(), reason);
+                }
+                Err(error) => return Err(error),
+            }
+        }
+        Ok(recording)
+    }
+
+    /// The handshake in the file with the stored lists, if the server's settings are unchanged and all its lists are stored.
     pub async fn recorded(&self) -> Option<Recording> {
         self.first_idle_check()?;
-        Recording::read(&self.lists_file()?, &self.settings_digest()).await
+        let stored = self.settings.stored_lists.as_ref()?;
+        let mut recording = Recording::read(&self.handshake_file()?, &self.settings_digest()).await?;
+        for kind in recording.kinds() {
+            let list = stored.get(&ListKey::shared(&self.name, kind)).await?;
+            recording.lists.insert(kind, list);
+        }
+        Some(recording)
     }
 
     pub fn dormant(&self, recording: Recording, on_notice: OnNotice) -> Connection {
@@ -98,8 +122,8 @@ impl PooledServer {
         Connection::new(Link::Dormant(Box::new(recording)), dialect, info, context)
     }
 
-    /// The lists of one person stay in memory.
-    fn lists_file(&self) -> Option<PathBuf> {
+    /// The handshake of one person stays in memory.
+    fn handshake_file(&self) -> Option<PathBuf> {
         let files = self
             .settings
             .server_files

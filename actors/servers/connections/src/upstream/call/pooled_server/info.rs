@@ -29,6 +29,16 @@ impl PooledServer {
         }
     }
 
+    /// A call has failed because the process uses the older era. The next process does not inherit this.
+    pub fn note_newer_era_needed(&self) {
+        if let Some(info) = self.info.load_full() {
+            let mut info = UpstreamInfo::clone(&info);
+            info.process.needs_modern_era = true;
+            self.store_info(&info);
+            self.share_state();
+        }
+    }
+
     /// With other settings, the server may not ask.
     pub fn forget_roots_request(&self) {
         self.asks_for_roots.store(false, Ordering::Relaxed);

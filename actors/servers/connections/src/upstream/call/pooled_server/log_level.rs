@@ -12,6 +12,7 @@ use troupe_protocol::mcp::{LogLevel, method};
 
 use super::PooledServer;
 use crate::upstream::messages::CallOptions;
+use crate::upstream::params::Envelope;
 
 /// The level for clients that have set none, once another client has set one at the server.
 const USUAL: LogLevel = LogLevel::Info;
@@ -32,7 +33,7 @@ impl PooledServer {
         let wanted = wanted.and_then(|level| LogLevel::of(&level));
         let (Some(params), Some(wanted)) = (params, wanted) else {
             return self
-                .request_traced(method::LOGGING_SET_LEVEL, params, options)
+                .request_traced(method::LOGGING_SET_LEVEL, Envelope::read(params), options)
                 .await;
         };
         // Clients that have set no level share the connection.
@@ -50,7 +51,7 @@ impl PooledServer {
         let changed = with_level(params, level);
         let params = changed.as_deref().or(Some(params));
         let reply = self
-            .request_traced(method::LOGGING_SET_LEVEL, params, options)
+            .request_traced(method::LOGGING_SET_LEVEL, Envelope::read(params), options)
             .await?;
         if matches!(reply, RawReply::Result(_)) {
             *self.log_level.lock() = self.session_now().map(|session| (session, level));

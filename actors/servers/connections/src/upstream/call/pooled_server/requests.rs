@@ -35,6 +35,7 @@ use crate::upstream::call::lists;
 use crate::upstream::call::retry::{self, RETRIES_MAX};
 use crate::upstream::failure::Failure;
 use crate::upstream::messages::{CallOptions, UpstreamMessage};
+use crate::upstream::params::Envelope;
 use crate::upstream::transport::connection::{Call, Connection};
 use crate::upstream::transport::dormant::is_recorded;
 use crate::upstream::transport::frame;
@@ -46,13 +47,21 @@ impl PooledServer {
     pub async fn request_filtered(
         self: &Arc<Self>,
         method: &str,
-        params: Option<&RawValue>,
+        envelope: Envelope<'_>,
         options: CallOptions,
     ) -> Result<RawReply, UpstreamError> {
         if method == method::LOGGING_SET_LEVEL {
-            return boxed(|| self.set_log_level(params, options)).await;
+            return boxed(|| self.set_log_level(envelope.params, options)).await;
         }
-        let reply = self.request_traced(method, params, options).await?;
+        if options.principal.is_none() && matches!(method, method::PING | method::DISCOVER) {
+            return boxed(|| self.probe(method, envelope.params, options)).await;
+        }
+        let in_session =
+            (method == method::TOOLS_CALL && self.has_session()).then(|| self.client_kind(&options));
+        let reply = self.request_traced(method, envelope, options).await?;
+        if let Some(client) = in_session {
+            return Ok(self.after_call_in_session(client, reply).await);
+        }
         match &reply {
             RawReply::Result(page) if method == method::TOOLS_LIST && lists::has_annotations(page) => {
                 let is_strict = self
@@ -69,16 +78,16 @@ impl PooledServer {
     pub(in crate::upstream) async fn request_traced(
         self: &Arc<Self>,
         method: &str,
-        params: Option<&RawValue>,
+        envelope: Envelope<'_>,
         options: CallOptions,
     ) -> Result<RawReply, UpstreamError> {
         self.touch();
-        let name = frame::name_of(method, params);
-        let token = params.and_then(frame::progress_token);
+        let name = envelope.subject(method);
+        let token = envelope.progress_token().map(RawValue::to_owned);
         let outgoing = Outgoing {
             method,
             name: name.as_deref(),
-            params,
+            params: envelope.params,
             client: &options.client,
             wants_progress: token.is_some() || options.needs_progress(method),
             caller: options.caller(),

@@ -7,7 +7,6 @@ use std::time::Duration;
 use parking_lot::Mutex;
 use troupe_outbound::UpstreamError;
 use troupe_protocol::error::Code;
-use troupe_protocol::mcp::Profile;
 use troupe_protocol::server::{Accounts, ServerName};
 use troupe_protocol::time::Timestamp;
 use troupe_protocol::upstream::{ServerLogin, ServerLoginStarted, ServerLoginState};
@@ -78,10 +77,7 @@ impl UpstreamsHandle {
         if !connection_pool.has_account(&account) {
             return Err(needs_account());
         }
-        let connection_key = ConnectionKey {
-            profile: Profile::NONE,
-            identity: Identity::Principal(identity),
-        };
+        let connection_key = ConnectionKey::of_identity(Identity::Principal(identity));
         let opened = boxed(|| PlacedServer::open_for(connection_pool, server, connection_key, deadline));
         let placed = opened.await.map_err(|error| {
             connection_pool.note_error_of(&account, &error);
@@ -160,15 +156,6 @@ impl UpstreamHandle {
         match &self.target {
             Target::Placed(placed) => placed.is_of_account(),
             Target::Live { .. } | Target::Builtin(_) => false,
-        }
-    }
-
-    /// Whether all callers share this connection.
-    pub(in crate::upstream) fn is_shared(&self) -> bool {
-        match &self.target {
-            Target::Placed(placed) => placed.connection_key().is_shared(),
-            Target::Live { pooled_server, .. } => pooled_server.connection_key.is_shared(),
-            Target::Builtin(_) => true,
         }
     }
 }

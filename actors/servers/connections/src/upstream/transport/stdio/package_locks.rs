@@ -217,13 +217,14 @@ fn now_ms() -> i64 {
     jiff::Timestamp::now().as_millisecond()
 }
 
-async fn pack(text: &str) -> io::Result<String> {
+/// The text in gzip and Base64.
+pub(in crate::upstream) async fn pack(text: &str) -> io::Result<String> {
     let mut packed = Vec::new();
     GzipEncoder::new(text.as_bytes()).read_to_end(&mut packed).await?;
     Ok(STANDARD.encode(packed))
 }
 
-async fn unpack(packed: &str) -> io::Result<String> {
+pub(in crate::upstream) async fn unpack(packed: &str) -> io::Result<String> {
     let packed = STANDARD.decode(packed).map_err(io::Error::other)?;
     let mut text = String::new();
     let mut reader = GzipDecoder::new(packed.as_slice()).take(LOCK_BYTES_MAX);

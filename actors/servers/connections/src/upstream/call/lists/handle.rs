@@ -1,0 +1,229 @@
+//! What the rest of the node does with lists: it reads the stored ones, renews them, and announces changes at all nodes.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use bytes::Bytes;
+use futures::future::{BoxFuture, join_all};
+use serde::{Deserialize, Serialize};
+use troupe_cluster::dispatcher::{decode, encode};
+use troupe_cluster::{EntityContext, ObserveTopic, ServiceError};
+use troupe_protocol::cluster::ClusterFormat;
+use troupe_protocol::mcp::{Descriptor, ListKind, Profile};
+use troupe_protocol::server::{Audience, ServerName};
+use troupe_protocol::upstream::UpstreamState;
+use troupe_runtime::{Deadline, OpaqueArc, boxed_future};
+
+use super::KINDS;
+use super::record::{GivenList, ListKey, is_same_list};
+use crate::upstream::call::connection_key::OnBehalfOf;
+use crate::upstream::call::connection_pool::UpstreamConnectionPool;
+use crate::upstream::call::handle::UpstreamsHandle;
+use crate::upstream::credentials::account::AccountKey;
+use crate::upstream::messages::UpstreamEvent;
+
+/// The owner of sessions in which only lists are read.
+pub const FOR_LISTS: &str = "lists";
+
+/// Tells another node a [`ListNews`].
+const TOPIC: ObserveTopic = ObserveTopic::new("list_news");
+const TOLD_WITHIN: Duration = Duration::from_secs(1);
+const RENEWED_WITHIN: Duration = Duration::from_secs(5);
+
+#[derive(Debug, Serialize, Deserialize)]
+enum ListNews {
+    /// The server's lists must be read again.
+    Outdated(ServerName),
+    /// Clients must be told that a list has changed.
+    Changed(ServerName, ListKind),
+}
+
+impl UpstreamsHandle {
+    /// The last list that a server gave to this caller, or to everybody, as guards show it. Asks no server.
+    #[boxed_future]
+    pub async fn stored_list(
+        &self,
+        server: &ServerName,
+        kind: ListKind,
+        caller: Option<&OnBehalfOf<'_>>,
+    ) -> Option<Arc<Vec<Descriptor>>> {
+        let list = self.stored_list_as_given(server, kind, caller).await?;
+        Some(self.shown_by_guards(server, kind, list))
+    }
+
+    /// Follows the order in which a live list is chosen: the account's, that for the client's capabilities, the shared one.
+    async fn stored_list_as_given(
+        &self,
+        server: &ServerName,
+        kind: ListKind,
+        caller: Option<&OnBehalfOf<'_>>,
+    ) -> Option<GivenList> {
+        let pool = &self.connection_pool;
+        let stored = pool.settings.stored_lists.as_ref()?;
+        let shared_key = ListKey::shared(server, kind);
+        let Some(caller) = caller else {
+            return stored.get(&shared_key).await;
+        };
+        let identity = caller.owner.identity();
+        let key_of = |owner: Option<&str>, profile| ListKey {
+            owner: owner.map(str::to_owned),
+            profile,
+            ..shared_key.clone()
+        };
+        let own_key = key_of(Some(&identity), Profile::NONE);
+        if pool.is_personal(server) {
+            let is_usable = |account: &AccountKey| {
+                pool.has_account(account) && self.credentials_rejected_at(account).is_none()
+            };
+            if AccountKey::new(&identity, server).is_some_and(|account| is_usable(&account)) {
+                return stored.get(&own_key).await;
+            }
+            return stored.get(&shared_key).await;
+        }
+        if !caller.profile.is_none() {
+            for owner in [Some(identity.as_str()), Some(FOR_LISTS), None] {
+                if let Some(list) = stored.get(&key_of(owner, caller.profile)).await {
+                    return Some(list);
+                }
+            }
+        }
+        let shared = stored.get(&shared_key).await?;
+        if shared.is_private && !pool.servers.sharing(server).is_shared() {
+            return stored.get(&own_key).await;
+        }
+        Some(shared)
+    }
+
+    /// A server's last shared list as guards show it, if this node has it in memory.
+    pub fn cached_list(&self, server: &ServerName, kind: ListKind) -> Option<Arc<Vec<Descriptor>>> {
+        let stored = self.connection_pool.settings.stored_lists.as_ref()?;
+        let list = stored.cached(&ListKey::shared(server, kind))?;
+        Some(self.shown_by_guards(server, kind, list))
+    }
+
+    fn shown_by_guards(&self, server: &ServerName, kind: ListKind, list: GivenList) -> Arc<Vec<Descriptor>> {
+        match self.gate().guards() {
+            Some(guards) => guards.shown_list(server, kind, list.items),
+            None => list.items,
+        }
+    }
+
+    /// Makes all nodes read a connected server's lists again, and announces the shared ones that have changed.
+    #[boxed_future]
+    pub async fn renew_lists(&self, server: &ServerName) {
+        if self.state(server, Audience::Others) != UpstreamState::Ready {
+            return;
+        }
+        let mut former = Vec::new();
+        for kind in KINDS {
+            if let Some(list) = self.stored_list_as_given(server, kind, None).await {
+                former.push((kind, list.items));
+            }
+        }
+        self.tell_all(ListNews::Outdated(server.clone())).await;
+        let deadline = Deadline::within(RENEWED_WITHIN);
+        // The health check reports a server that does not answer.
+        let Ok(upstream) = self.get(server, deadline).await else {
+            return;
+        };
+        for (kind, former) in former {
+            let items = upstream.list_as_given(kind, deadline).await;
+            if items.is_ok_and(|items| !is_same_list(&items, &former)) {
+                self.announce_list(server, kind).await;
+            }
+        }
+    }
+
+    /// Tells the clients of all nodes that a server's list has changed: a client may list at one node and listen at another.
+    #[boxed_future]
+    pub async fn announce_list(&self, server: &ServerName, kind: ListKind) {
+        self.tell_all(ListNews::Changed(server.clone(), kind)).await;
+    }
+
+    async fn tell_all(&self, news: ListNews) {
+        self.connection_pool.follow_list_news(&news);
+        let cluster = &self.connection_pool.cluster;
+        let membership = cluster.membership();
+        if membership.format() < ClusterFormat::V5 {
+            return;
+        }
+        let deadline = Deadline::within(cluster.with_stall(TOLD_WITHIN));
+        let mut told = Vec::new();
+        for node in membership.members.keys().copied() {
+            if node != cluster.node_id() && membership.is_alive(node) {
+                told.push(cluster.ask_node::<_, bool>(node, TOPIC, &news, deadline));
+            }
+        }
+        for error in join_all(told).await.into_iter().filter_map(Result::err) {
+            tracing::debug!(?news, %error, "cannot tell another node about the lists of a server");
+        }
+    }
+}
+
+impl UpstreamConnectionPool {
+    fn follow_list_news(&self, news: &ListNews) {
+        match news {
+            ListNews::Outdated(server) => {
+                let connections = self.connections_to(server);
+                let remote = self.remotes.load().get(server).cloned();
+                let of_connections = connections.iter().map(|connection| &connection.lists);
+                for lists in of_connections.chain(remote.iter().map(|remote| &remote.lists)) {
+                    KINDS.into_iter().for_each(|kind| lists.forget(kind));
+                }
+            }
+            ListNews::Changed(server, kind) => {
+                let event = UpstreamEvent::ListChanged {
+                    server: server.clone(),
+                    kind: *kind,
+                };
+                // Sending fails only without a subscriber.
+                let _ = self.events.send(event);
+            }
+        }
+    }
+
+    /// Caches the shared list of a server that runs on another node.
+    pub fn cache_remote_list(
+        &self,
+        server: &ServerName,
+        kind: ListKind,
+        items: &Arc<Vec<Descriptor>>,
+        is_private: bool,
+    ) {
+        if let Some(stored) = &self.settings.stored_lists {
+            let items = Arc::clone(items);
+            stored.cache(ListKey::shared(server, kind), GivenList { items, is_private });
+        }
+    }
+}
+
+/// Answers the news of other nodes, and writes the lists that this node reads.
+pub(in crate::upstream) async fn keep_lists(connection_pool: OpaqueArc<UpstreamConnectionPool>) {
+    // The cluster holds the answer, and the pool holds the cluster.
+    let weak = connection_pool.downgrade();
+    let answer =
+        move |question: Bytes, _: EntityContext| -> BoxFuture<'static, Result<Bytes, ServiceError>> {
+            let connection_pool = weak.upgrade();
+            Box::pin(async move {
+                let connection_pool = connection_pool.ok_or_else(ServiceError::stopping)?;
+                connection_pool.follow_list_news(&decode(&question)?);
+                encode(&true)
+            })
+        };
+    connection_pool.cluster.observe(TOPIC, Arc::new(answer));
+    if let Some(stored) = &connection_pool.settings.stored_lists {
+        stored.keep_writing(&connection_pool.logs).await;
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use troupe_cluster::pinned::Pinned;
+
+    use super::*;
+
+    #[test]
+    fn messages_are_pinned() {
+        Pinned::new("lists").with::<ListNews>("news").check();
+    }
+}

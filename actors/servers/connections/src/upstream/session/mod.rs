@@ -1,0 +1,18 @@
+//! A person's MCP session at a server with a URL, in which the server may keep state, such as a cart or a browser.
+//!
+//! All nodes send the person's requests to one node, which has the connection. The session is stored with its first tool call, so
+//! the next connection resumes it: on another node after a move, or after an idle time. If a tool call ran in another session than
+//! the one before it, its result says so. A node without a majority connects by itself.
+//!
+//! # Layout
+//! - `route`: which node has the connection
+//! - `usage`: what a connection does with its session
+//! - `store`: the replicated records
+
+mod route;
+mod store;
+mod usage;
+
+pub use store::StoredSessions;
+pub(super) use store::{ResumableSession, remove_unused};
+pub(super) use usage::{SessionEnd, SessionUse};

@@ -1,0 +1,76 @@
+//! Finds the node that has the connection of a person's session.
+
+use std::sync::Arc;
+
+use troupe_cluster::ActorLocation;
+use troupe_outbound::UpstreamError;
+use troupe_protocol::cluster::ClusterFormat;
+use troupe_protocol::mcp::Era;
+use troupe_protocol::server::ServerName;
+use troupe_runtime::{Deadline, OpaqueArc, boxed};
+
+use crate::upstream::call::connection_key::{ConnectionKey, Identity};
+use crate::upstream::call::connection_pool::UpstreamConnectionPool;
+use crate::upstream::call::handle::Target;
+use crate::upstream::placed::{self, PlacedServer};
+
+impl UpstreamConnectionPool {
+    /// Whether the server issues session IDs in the legacy generation, as far as this node knows.
+    pub(in crate::upstream) fn has_legacy_sessions(&self, name: &ServerName) -> bool {
+        let shared = self.shared.load();
+        let Some(shared) = shared.get(name) else {
+            return false;
+        };
+        shared.info.load().as_ref().is_some_and(|info| match info.era {
+            Era::Legacy => info.process.has_session_id,
+            Era::Modern => shared.session.legacy_has_sessions(),
+        })
+    }
+
+    /// Where the connection with this key belongs, if it has a person's session; `None` if this node connects by itself. A client's
+    /// own session is on one node already.
+    pub(in crate::upstream) fn locate_session(
+        &self,
+        name: &ServerName,
+        key: &ConnectionKey,
+    ) -> Option<ActorLocation> {
+        let is_placed = matches!(key.identity, Identity::Principal(_))
+            && self.has_legacy_sessions(name)
+            && (key.is_legacy || !self.is_modern(name))
+            && !self.is_personal(name)
+            && self.cluster.holds_lease()
+            && self.cluster.membership().format() >= ClusterFormat::V5;
+        is_placed.then(|| self.cluster.locate(&placed::address_of(name, &key.identity)))
+    }
+
+    /// Whether these clients have called tools in a session that can be resumed.
+    pub(in crate::upstream) fn has_stored_session(&self, name: &ServerName, key: &ConnectionKey) -> bool {
+        let sessions = self.settings.stored_sessions.as_ref();
+        !key.identity.is_shared() && sessions.is_some_and(|sessions| sessions.contains(name, key))
+    }
+}
+
+impl Target {
+    /// The connection with this key to a server that is not placed. It is on this node, unless it has a person's session.
+    pub(in crate::upstream) async fn open(
+        pool: &OpaqueArc<UpstreamConnectionPool>,
+        name: &ServerName,
+        key: ConnectionKey,
+        deadline: Deadline,
+    ) -> Result<Self, UpstreamError> {
+        if let Some(ActorLocation::At(..) | ActorLocation::Nowhere(_)) = pool.locate_session(name, &key) {
+            let opened = boxed(|| PlacedServer::open_for(pool, name, key.clone(), deadline)).await;
+            // The majority may have been lost meanwhile.
+            if opened.is_ok() || pool.cluster.holds_lease() {
+                return opened.map(Self::Placed);
+            }
+        }
+        let pooled_server = pool.server_for(name, &key, deadline).await?;
+        let info = Arc::clone(&pooled_server.ready(deadline).await?.info);
+        Ok(Self::Live {
+            connection_pool: pool.clone(),
+            pooled_server,
+            info,
+        })
+    }
+}

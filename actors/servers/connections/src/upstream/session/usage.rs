@@ -1,0 +1,252 @@
+//! What a connection does with its MCP session: resumes it, stores it, notices a new one, and leaves or ends it.
+
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Duration;
+
+use parking_lot::Mutex;
+use secrecy::ExposeSecret;
+use sha2::{Digest, Sha256};
+use tokio::time::Instant;
+use troupe_policy::guards::with_notice;
+use troupe_protocol::jsonrpc::RawReply;
+use troupe_protocol::upstream::UpstreamInfo;
+use troupe_runtime::boxed;
+
+use super::store::{ResumableSession, StoredSessions};
+use crate::upstream::call::calls::CallerId;
+use crate::upstream::call::connection_key::Identity;
+use crate::upstream::call::pooled_server::PooledServer;
+use crate::upstream::messages::CallOptions;
+use crate::upstream::transport::connection::Connection;
+use crate::upstream::transport::endpoint::Endpoint;
+
+const NEW_SESSION_NOTICE: &str = "The earlier session at this server had ended, so Troupe made this call in a new one. Whatever the \
+                                  server kept for the earlier session is gone.";
+/// A session in use is stored again after this time, so that it does not count as unused.
+const STORE_AGAIN_AFTER: Duration = Duration::from_secs(24 * 3_600);
+/// Pause after a failed attempt to store a session, because a call waits for each.
+const RETRY_AFTER: Duration = Duration::from_secs(10);
+
+/// Why a stored session ends with its connection.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(in crate::upstream) enum SessionEnd {
+    /// Its clients are gone.
+    Finished,
+    /// Its clients may go on, and are then told.
+    Interrupted,
+}
+
+/// Whether Troupe learns of a client's end.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub(in crate::upstream) enum ClientKind {
+    WithSession,
+    #[default]
+    WithoutSession,
+}
+
+/// The use of sessions over one pooled connection.
+#[derive(Default)]
+pub(in crate::upstream) struct SessionUse {
+    state: Mutex<UseState>,
+    /// Only at the shared connection to a modern server.
+    legacy_has_sessions: AtomicBool,
+}
+
+#[derive(Default)]
+struct UseState {
+    /// The ID of the session in which the last tool call ran.
+    last_id: Option<Vec<u8>>,
+    last_client: ClientKind,
+    /// Whether the session with that ID is stored.
+    is_stored: bool,
+    store_at: Option<Instant>,
+    /// Of the URL and the credentials with which the connection was opened.
+    endpoint_digest: String,
+    end: Option<SessionEnd>,
+}
+
+impl SessionUse {
+    pub fn legacy_has_sessions(&self) -> bool {
+        self.legacy_has_sessions.load(Ordering::Relaxed)
+    }
+
+    pub fn set_legacy_has_sessions(&self, has_sessions: bool) {
+        if self.legacy_has_sessions() != has_sessions {
+            self.legacy_has_sessions.store(has_sessions, Ordering::Relaxed);
+        }
+    }
+
+    /// Has the session end when the connection is closed.
+    pub fn set_end(&self, end: SessionEnd) {
+        self.state.lock().end = Some(end);
+    }
+
+    /// For an idle connection that no open MCP session uses. A client without a session may only be pausing.
+    pub fn finish_if_clients_are_gone(&self) {
+        let mut state = self.state.lock();
+        if state.last_client == ClientKind::WithSession {
+            state.end = Some(SessionEnd::Finished);
+        }
+    }
+}
+
+impl PooledServer {
+    /// Whether the server has issued a session ID for this connection.
+    pub(in crate::upstream) fn has_session(&self) -> bool {
+        self.info
+            .load()
+            .as_ref()
+            .is_some_and(|info| info.process.has_session_id)
+    }
+
+    /// Whether other nodes send a person's requests to this connection, although the server is not placed.
+    pub(in crate::upstream) fn is_placed_session(&self) -> bool {
+        matches!(self.connection_key.identity, Identity::Principal(_))
+            && self.has_session()
+            && !self.is_personal
+    }
+
+    /// Troupe itself uses the sessions that all callers share, on each node, so they are not stored.
+    fn stored_sessions(&self) -> Option<&StoredSessions> {
+        if self.connection_key.identity.is_shared() {
+            return None;
+        }
+        self.settings.stored_sessions.as_deref()
+    }
+
+    /// The stored session, if it was opened at this URL with these credentials, and no restart was requested since.
+    pub(in crate::upstream) fn session_to_resume(&self, endpoint: &Endpoint) -> Option<ResumableSession> {
+        let (Endpoint::StreamableHttp { url, .. } | Endpoint::Sse { url, .. }) = endpoint else {
+            return None;
+        };
+        let sessions = self.stored_sessions()?;
+        let mut digest = Sha256::new_with_prefix(url);
+        for secret in endpoint.secrets() {
+            digest.update([0]);
+            digest.update(secret.expose_secret());
+        }
+        digest.update(
+            endpoint
+                .bearer()
+                .map_or(0, |bearer| bearer.lineage())
+                .to_be_bytes(),
+        );
+        digest.update(sessions.restarted_at_ms(&self.name).to_be_bytes());
+        let stored = sessions.get(&self.name, &self.connection_key);
+        let mut state = self.session.state.lock();
+        state.endpoint_digest = hex::encode(digest.finalize());
+        let stored = stored.unwrap_or_else(|error| {
+            tracing::debug!(server = %self.name, %error, "cannot read the stored session at a server");
+            // No session has this ID, so the next call reports the loss.
+            state.last_id = Some(Vec::new());
+            None
+        })?;
+        state.last_id = Some(stored.id.clone().into_bytes());
+        state.is_stored = true;
+        (stored.endpoint_digest == state.endpoint_digest).then_some(stored)
+    }
+
+    pub(in crate::upstream) fn client_kind(&self, options: &CallOptions) -> ClientKind {
+        let principal = options.principal.as_deref();
+        match (self.stored_sessions().and(principal), options.caller) {
+            (Some(principal), Some(caller)) if caller != CallerId::of_principal(principal) => {
+                ClientKind::WithSession
+            }
+            _ => ClientKind::WithoutSession,
+        }
+    }
+
+    /// Stores the session of a tool call. Returns the reply, with a notice if the call before it ran in another session.
+    pub(in crate::upstream) async fn after_call_in_session(
+        &self,
+        client: ClientKind,
+        reply: RawReply,
+    ) -> RawReply {
+        let Some(connection) = self.connection() else {
+            return reply;
+        };
+        let header = connection.http_link().and_then(|link| link.session_id());
+        // An event stream is its own session, which cannot be resumed.
+        let stream_id;
+        let id = match &header {
+            Some(header) => header.as_bytes(),
+            None => {
+                stream_id = format!("stream {}", connection.connection_context.connection);
+                stream_id.as_bytes()
+            }
+        };
+        let is_replaced;
+        let to_store;
+        {
+            let mut state = self.session.state.lock();
+            state.last_client = client;
+            is_replaced = state.last_id.as_ref().is_some_and(|last| last != id);
+            if is_replaced || state.last_id.is_none() {
+                state.last_id = Some(id.to_vec());
+                state.is_stored = false;
+                state.store_at = None;
+            }
+            let is_due =
+                self.stored_sessions().is_some() && state.store_at.is_none_or(|at| at <= Instant::now());
+            to_store = is_due.then(|| {
+                state.store_at = Some(Instant::now() + RETRY_AFTER);
+                ResumableSession {
+                    id: String::from_utf8_lossy(id).into_owned(),
+                    endpoint_digest: if header.is_some() {
+                        state.endpoint_digest.clone()
+                    } else {
+                        String::new()
+                    },
+                    info: UpstreamInfo::clone(&connection.info),
+                }
+            });
+        }
+        if let Some(session) = to_store {
+            boxed(|| self.store_session(session)).await;
+        }
+        if is_replaced {
+            return with_notice(reply, NEW_SESSION_NOTICE.to_owned());
+        }
+        reply
+    }
+
+    async fn store_session(&self, session: ResumableSession) {
+        let Some(sessions) = self.stored_sessions() else {
+            return;
+        };
+        if let Err(error) = sessions.put(&self.name, &self.connection_key, &session).await {
+            return tracing::debug!(server = %self.name, %error, "cannot store the session at a server");
+        }
+        let mut state = self.session.state.lock();
+        if state.last_id.as_deref() == Some(session.id.as_bytes()) {
+            state.is_stored = true;
+            state.store_at = Some(Instant::now() + STORE_AGAIN_AFTER);
+        }
+    }
+
+    /// Before the last connection is closed: leaves a stored session open for the next one, unless it is to end.
+    pub(in crate::upstream) async fn release_session(&self, connection: &Connection) {
+        let Some(sessions) = self.stored_sessions() else {
+            return;
+        };
+        let end = self.session.state.lock().end;
+        match end {
+            None => {
+                let state = self.session.state.lock();
+                if let Some(link) = connection.http_link()
+                    && let Some(id) = link.session_id()
+                    && state.is_stored
+                    && state.last_id.as_deref() == Some(id.as_bytes())
+                {
+                    link.leave_session();
+                }
+            }
+            Some(SessionEnd::Interrupted) => {}
+            Some(SessionEnd::Finished) => {
+                if let Err(error) = sessions.remove(&self.name, &self.connection_key).await {
+                    tracing::debug!(server = %self.name, %error, "cannot remove the session at a server");
+                }
+            }
+        }
+    }
+}
