@@ -111,8 +111,6 @@ impl Nginx {
             .map(|node| format!("server {node} max_fails=0;"))
             .collect();
         let server = ProxyKind::Host.server(listen, "nodes", &["ssl_certificate"]);
-        // Otherwise the nodes get the name of the group as their host, and refuse it.
-        let server = server.replace("proxy_pass ", "proxy_set_header Host $http_host;\nproxy_pass ");
         let blocks = format!("upstream nodes {{ {} }}\n{server}", members.join(" "));
         Self::run(listen, &blocks).await
     }
