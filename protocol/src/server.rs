@@ -49,7 +49,7 @@ pub use manifest::{
 };
 pub use name::{InvalidServerName, ServerName};
 pub use official::{OfficialMeta, OfficialQuery, OfficialStatus, ServerList, ServerResponse};
-pub use operation::{Accounts, Generation, OpenApiDocument, Operation, Sharing, Transport};
+pub use operation::{Accounts, McpGeneration, OpenApiDocument, Operation, Sharing, Transport};
 pub use passed_headers::may_pass_header;
 pub use placement::{ServerMove, ServerPlacement};
 pub use register::{

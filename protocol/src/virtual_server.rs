@@ -31,7 +31,7 @@ pub struct VirtualDefinition {
     /// Description of the virtual server.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub description: Option<String>,
-    /// Instructions for models. Default: the description.
+    /// Instructions for models. Default: the description, and the instructions of the servers behind it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub instructions: Option<String>,
     /// Items that the virtual server offers, in this order.

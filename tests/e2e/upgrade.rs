@@ -11,10 +11,12 @@ use troupe_tests::cluster::servers::first_answer;
 use troupe_tests::cluster::{SETTLED_WITHIN, notes};
 use troupe_tests::ledger::Ledger;
 use troupe_tests::load::{Attempt, Load};
+use troupe_tests::mcp::{self, Era, Person};
+use troupe_tests::node::lasting_address;
 use troupe_tests::report::figure;
 use troupe_tests::scene::{OUTLIVING, Scene};
 use troupe_tests::upstream::HttpUpstream;
-use troupe_tests::{Cluster, ClusterOptions, eventually, parts, wire};
+use troupe_tests::{Cluster, ClusterOptions, Node, ServerProcess, eventually, parts, wire};
 
 const JOURNAL_SERVER: &str = env!("CARGO_BIN_EXE_journal-server");
 const RELEASED_VERSION: &str = "0.4.0";
@@ -429,4 +431,49 @@ async fn calls_have_records_during_an_upgrade_and_can_be_long_after_it() {
     })
     .await;
     assert_eq!(ledger.lines("booked").len(), calls + 1);
+}
+
+#[tokio::test]
+#[ignore = "needs the released program: make test-upgrade"]
+async fn a_stored_command_keeps_its_generation_and_sessions_are_placed_after_the_upgrade() {
+    let Some(desk) = parts::desk(None) else { return };
+    let Some(mut basket) = parts::python_server("basket.py") else {
+        return;
+    };
+    let address = lasting_address();
+    basket.push(address.port().to_string());
+    let _basket = ServerProcess::start(&basket, &[]).await;
+    let mut cluster = ClusterOptions::default().program(released()).start(3).await;
+    cluster.nodes[0]
+        .add_server_with("desk", &["--stateless"], &desk)
+        .await;
+    let url = format!("http://{address}/mcp");
+    cluster.nodes[0]
+        .cli(&["server", "add", "shop", "--url", &url])
+        .await
+        .ok();
+    let said = async |node: &Node, era: Era, tool: &str, arguments: Value| {
+        let url = node.url("/mcp");
+        let client = mcp::connect_as(Person::default(), &url, Some(&node.key), era).await;
+        mcp::text(&mcp::call(&client.unwrap(), tool, arguments).await.unwrap())
+    };
+
+    for upgraded in 0..3 {
+        replace_program(&mut cluster, upgraded, None).await;
+        for node in &cluster.nodes {
+            node.wait_online("desk").await;
+            // Only the legacy generation can ask during a call.
+            assert_eq!(said(node, Era::Modern, "desk__sign", json!({})).await, "ada");
+            let added = said(node, Era::Legacy, "shop__add", json!({ "item": "pen" })).await;
+            assert!(added.contains("pen"), "{added}");
+        }
+    }
+    for node in 0..3 {
+        wait_released(&cluster, node, &[]).await;
+    }
+    let mut last = String::new();
+    for (node, item) in cluster.nodes.iter().zip(["a", "b", "c"]) {
+        last = said(node, Era::Legacy, "shop__add", json!({ "item": item })).await;
+    }
+    assert!(last.ends_with("a b c"), "{last}");
 }

@@ -80,7 +80,7 @@ pub struct Operation {
     pub process_per_capabilities: bool,
     /// Generation of MCP in which the server is called. Absent for a URL without a choice, and for commands that release 0.4 or an earlier one stored.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub generation: Option<Generation>,
+    pub generation: Option<McpGeneration>,
     /// Certificates in PEM format that are trusted for this server: of its authority, or its own.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub ca_certificate: Option<String>,
@@ -209,7 +209,7 @@ impl Sharing {
 #[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "snake_case")]
 #[strum(serialize_all = "snake_case")]
-pub enum Generation {
+pub enum McpGeneration {
     /// That of each client, if the server has a URL, is stateless or has a process for each session. Otherwise `legacy`.
     Auto,
     /// Up to 2025-11-25, where a tool asks its questions during the call.

@@ -11,7 +11,7 @@ use super::catalog::Origin;
 use super::grpc::GrpcSource;
 use super::manifest::{ServerJson, TransportKind};
 use super::name::ServerName;
-use super::operation::{Accounts, Generation, Sharing};
+use super::operation::{Accounts, McpGeneration, Sharing};
 use super::sandbox::SandboxChange;
 pub use crate::access::ClearText;
 use crate::access::SecretName;
@@ -117,7 +117,7 @@ pub struct NewServer {
     pub process_per_capabilities: Option<bool>,
     /// Generation of MCP in which the server is called, if it has both. Default: `auto`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub generation: Option<Generation>,
+    pub generation: Option<McpGeneration>,
     /// Certificates in PEM format that are trusted for this server: of its authority, or its own.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub ca_certificate: Option<String>,
@@ -286,7 +286,7 @@ pub struct ServerPatch {
     pub process_per_capabilities: Option<bool>,
     /// Generation of MCP in which the server is called, if it has both.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub generation: Option<Generation>,
+    pub generation: Option<McpGeneration>,
     /// Certificates in PEM format that are trusted for this server: of its authority, or its own; empty for none.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub ca_certificate: Option<String>,

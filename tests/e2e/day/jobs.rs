@@ -137,6 +137,10 @@ pub async fn fill_the_carts(day: &mut Day) {
             .await;
     }
     // FastMCP 4 has a session, and so a lasting cart, only for a client of the older generation.
+    if day.client == Client::Codex {
+        // Codex uses that generation for URLs, but the newer one for commands such as `troupe connect`. The manual has this remedy.
+        set_generation(day, "cart4", "legacy").await;
+    }
     for item in ["pen", "ink"] {
         day.both("cart4", "add", json!({ "item": item }), item).await;
     }
@@ -347,22 +351,22 @@ pub async fn begin_while_a_server_starts(day: &mut Day) {
 /// In the newer generation, a shared process learns each client's capabilities, and asks only as that generation allows.
 pub async fn choose_the_newer_generation(day: &mut Day) {
     day.job("newer generation");
-    let set = ["server", "set", "project", "--generation", "modern"];
-    let printed = day.cluster.nodes[0].cli(&set).await;
-    if printed.code != Some(0) {
-        return day.differs(&printed.stderr);
-    }
-    for node in &day.cluster.nodes {
-        eventually("the new process", SETTLED_WITHIN, async || {
-            let server = node.wait_online("project").await;
-            (server["era"] == "modern").then_some(())
-        })
-        .await;
-    }
+    set_generation(day, "project", "modern").await;
     match day.client {
         Client::ClaudeCode => day.both("project", "delete", json!({}), "deleted").await,
         Client::Codex => day.both("project", "delete", json!({}), "cancel").await,
         Client::GeminiCli => return day.both("project", "tidy", json!({}), "without asking").await,
     }
     day.both("project", "tidy", json!({}), "no back-channel").await;
+}
+
+async fn set_generation(day: &Day, server: &str, generation: &str) {
+    let set = ["server", "set", server, "--generation", generation];
+    day.cluster.nodes[0].cli(&set).await.ok();
+    for node in &day.cluster.nodes {
+        eventually("the new connection", SETTLED_WITHIN, async || {
+            (node.wait_online(server).await["era"] == generation).then_some(())
+        })
+        .await;
+    }
 }

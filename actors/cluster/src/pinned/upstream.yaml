@@ -94,6 +94,7 @@ question:
         1 Uploaded: u128
     asked_in: u128
     takes_questions: bool
+  11 NewerEra: nothing
 part:
   0 Notification: text
   1 Piece: text

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use troupe_protocol::mcp::Era;
-use troupe_protocol::server::{Generation, Operation, Sandbox, Sharing, Transport};
+use troupe_protocol::server::{McpGeneration, Operation, Sandbox, Sharing, Transport};
 use troupe_protocol::time::Timestamp;
 
 /// The settings of a connection beside its transport. A change restarts the server.
@@ -51,23 +51,23 @@ impl EraPolicy {
         Self::of_url(operation.generation)
     }
 
-    pub fn of_url(generation: Option<Generation>) -> Self {
+    pub fn of_url(generation: Option<McpGeneration>) -> Self {
         match generation {
-            Some(Generation::Legacy) => Self::Chosen(Era::Legacy),
-            Some(Generation::Modern) => Self::Chosen(Era::Modern),
-            Some(Generation::Auto) | None => Self::OfClient,
+            Some(McpGeneration::Legacy) => Self::Chosen(Era::Legacy),
+            Some(McpGeneration::Modern) => Self::Chosen(Era::Modern),
+            Some(McpGeneration::Auto) | None => Self::OfClient,
         }
     }
 
     /// The policy of a command with these settings, whatever their transport is.
     pub fn of_command(operation: &Operation) -> Self {
         match operation.generation {
-            Some(Generation::Legacy) => Self::Chosen(Era::Legacy),
-            Some(Generation::Modern) => Self::Chosen(Era::Modern),
+            Some(McpGeneration::Legacy) => Self::Chosen(Era::Legacy),
+            Some(McpGeneration::Modern) => Self::Chosen(Era::Modern),
             _ if operation.sharing == Sharing::PerSession => Self::OfClient,
-            Some(Generation::Auto) if operation.stateless => Self::OfClient,
+            Some(McpGeneration::Auto) if operation.stateless => Self::OfClient,
             _ if operation.process_per_capabilities => Self::OfAnsweringClient,
-            Some(Generation::Auto) => Self::LegacyFirst,
+            Some(McpGeneration::Auto) => Self::LegacyFirst,
             None => Self::LegacyUnlessTasks,
         }
     }

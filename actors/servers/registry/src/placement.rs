@@ -2,7 +2,7 @@
 //! Which node runs it is decided by `troupe_placement`.
 
 use troupe_protocol::cluster::{ClusterFormat, LABEL_BYTES_MAX};
-use troupe_protocol::server::{Generation, NewServer, Operation, ServerPatch, Transport};
+use troupe_protocol::server::{McpGeneration, NewServer, Operation, ServerPatch, Transport};
 use troupe_protocol::text::shortened;
 
 use super::error::RegistryError;
@@ -15,7 +15,7 @@ pub(crate) struct PlacementSettings {
     on: Option<String>,
     stateless: Option<bool>,
     replicas: Option<u32>,
-    generation: Option<Generation>,
+    generation: Option<McpGeneration>,
 }
 
 impl PlacementSettings {
@@ -130,13 +130,13 @@ pub(crate) fn follow_transport(operation: &mut Operation, stored: Option<&Operat
     operation.stays_with_files =
         operation.is_process() && stored_process.is_none_or(|stored| stored.stays_with_files);
     if stored_process.is_none_or(|stored| stored.generation.is_some()) {
-        operation.generation.get_or_insert(Generation::Auto);
+        operation.generation.get_or_insert(McpGeneration::Auto);
     }
     if !operation.is_process() {
         (operation.on, operation.stateless, operation.replicas) = (None, false, None);
         operation
             .generation
-            .take_if(|generation| *generation == Generation::Auto);
+            .take_if(|generation| *generation == McpGeneration::Auto);
     }
     if is_described(operation) {
         operation.generation = None;

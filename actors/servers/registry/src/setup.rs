@@ -10,7 +10,7 @@ use troupe_protocol::access::{SecretName, SecretTemplate};
 use troupe_protocol::capacity::Capacity;
 use troupe_protocol::cluster::ClusterFormat;
 use troupe_protocol::server::{
-    ClearText, Generation, GrpcSource, NewServer, OpenApiSource, SandboxChange, ServerEntry, ServerJson,
+    ClearText, GrpcSource, McpGeneration, NewServer, OpenApiSource, SandboxChange, ServerEntry, ServerJson,
     ServerName, Transport, TransportKind,
 };
 use troupe_store::{RecordBatch, Store, WriteError};
@@ -107,7 +107,7 @@ impl RegistryDraft {
             process_per_capabilities: operation.process_per_capabilities.then_some(true),
             generation: operation
                 .generation
-                .filter(|generation| *generation != Generation::Auto),
+                .filter(|generation| *generation != McpGeneration::Auto),
             ca_certificate: operation.ca_certificate,
             sandbox: operation.sandbox.map(|sandbox| SandboxChange {
                 allow_read: sandbox.allow_read,

@@ -23,7 +23,7 @@ use clap::{Args, Subcommand};
 use serde_json::{Value, json};
 use troupe_protocol::{
     health::{HealthReport, HealthStatus, TestReport},
-    server::{Accounts, Generation, NewServer, OpenApiSource, ServerDetail, Sharing, TransportKind},
+    server::{Accounts, McpGeneration, NewServer, OpenApiSource, ServerDetail, Sharing, TransportKind},
     text::escaped,
 };
 
@@ -184,7 +184,7 @@ pub struct AddArgs {
     /// process is legacy, so that it can ask all clients during a call. If its first call returns `input_required`, it restarts
     /// as modern, and that call runs twice up to its question. Choose modern for such tools, and for tasks of 2026-07-28.
     #[arg(long, value_name = "GENERATION", value_parser = generation, help_heading = headings::SHARING)]
-    generation: Option<Generation>,
+    generation: Option<McpGeneration>,
     /// Maximum number of concurrent calls per connection [default: upstream.calls_in_flight_max in cluster.toml].
     #[arg(long, value_name = "N", help_heading = headings::SHARING)]
     calls_max: Option<u32>,
@@ -260,7 +260,7 @@ pub struct ListArgs {
     limit: u32,
 }
 
-fn generation(text: &str) -> Result<Generation, String> {
+fn generation(text: &str) -> Result<McpGeneration, String> {
     text.parse()
         .map_err(|_| "expected auto, legacy or modern".to_owned())
 }

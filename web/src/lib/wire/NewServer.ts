@@ -2,6 +2,7 @@
 import type { Accounts } from "./Accounts";
 import type { ClearText } from "./ClearText";
 import type { GrpcSource } from "./GrpcSource";
+import type { McpGeneration } from "./McpGeneration";
 import type { OpenApiSource } from "./OpenApiSource";
 import type { Origin } from "./Origin";
 import type { SandboxChange } from "./SandboxChange";
@@ -123,6 +124,10 @@ calls_max?: number,
  * Whether a command runs once more for each set of client capabilities. Default: all clients use the same process.
  */
 process_per_capabilities?: boolean, 
+/**
+ * Generation of MCP in which the server is called, if it has both. Default: `auto`.
+ */
+generation?: McpGeneration, 
 /**
  * Certificates in PEM format that are trusted for this server: of its authority, or its own.
  */

@@ -2,6 +2,7 @@
 import type { Accounts } from "./Accounts";
 import type { ClearText } from "./ClearText";
 import type { GrpcSource } from "./GrpcSource";
+import type { McpGeneration } from "./McpGeneration";
 import type { OpenApiSource } from "./OpenApiSource";
 import type { SandboxChange } from "./SandboxChange";
 import type { ServerJson } from "./ServerJson";
@@ -118,6 +119,10 @@ calls_max?: number,
  * Whether a command runs once more for each set of client capabilities.
  */
 process_per_capabilities?: boolean, 
+/**
+ * Generation of MCP in which the server is called, if it has both.
+ */
+generation?: McpGeneration, 
 /**
  * Certificates in PEM format that are trusted for this server: of its authority, or its own; empty for none.
  */

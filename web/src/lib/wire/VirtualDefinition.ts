@@ -20,7 +20,7 @@ title?: string,
  */
 description?: string, 
 /**
- * Instructions for models. Default: the description.
+ * Instructions for models. Default: the description, and the instructions of the servers behind it.
  */
 instructions?: string, 
 /**

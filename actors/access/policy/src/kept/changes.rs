@@ -38,10 +38,10 @@ pub(super) struct OpenCalls {
     /// By server, and by the identity of the caller.
     calls: RwLock<HashMap<ServerName, HashMap<String, CallsOfCaller>>>,
     /// Locked while records are read, which no call must wait for.
-    follower: Mutex<Follower>,
+    follower: Mutex<RecordFollower>,
 }
 
-struct Follower {
+struct RecordFollower {
     feed: TreeFeed,
     /// The keys of each call in [`OpenCalls::calls`], for the time when its record is gone.
     places: HashMap<LongCallId, (ServerName, String)>,
@@ -52,7 +52,7 @@ impl OpenCalls {
         Self {
             is_empty: AtomicBool::new(true),
             calls: RwLock::default(),
-            follower: Mutex::new(Follower {
+            follower: Mutex::new(RecordFollower {
                 feed,
                 places: HashMap::new(),
             }),
@@ -60,7 +60,7 @@ impl OpenCalls {
     }
 
     /// Adds, updates or removes a call, as its record demands.
-    fn update(&self, follower: &mut Follower, id: LongCallId, record: Option<KeptResult>) {
+    fn update(&self, follower: &mut RecordFollower, id: LongCallId, record: Option<KeptResult>) {
         let mut calls = self.calls.write();
         if let Some((server, identity)) = follower.places.remove(&id)
             && let Some(callers) = calls.get_mut(&server)
@@ -166,7 +166,7 @@ impl KeptContext {
         self.read_open_calls(&mut self.open.follower.lock(), &TreeChange::Everything)
     }
 
-    fn read_open_calls(&self, follower: &mut Follower, changed: &TreeChange) -> Result<(), StoreError> {
+    fn read_open_calls(&self, follower: &mut RecordFollower, changed: &TreeChange) -> Result<(), StoreError> {
         let mut ids: HashSet<LongCallId> = HashSet::new();
         match changed {
             TreeChange::Keys(keys) => {

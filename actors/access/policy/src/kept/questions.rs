@@ -31,7 +31,7 @@ const FETCHED_MAX: usize = 16;
 
 /// A message to the runner's node, which responds with the questions that are open afterwards. Pinned.
 #[derive(Debug, Serialize, Deserialize)]
-pub(super) struct Inquiry {
+pub(super) struct QuestionsRequest {
     call: LongCallId,
     answer: Option<ClientAnswer>,
 }
@@ -71,12 +71,12 @@ pub(super) fn serve(context: &Arc<KeptContext>) {
 }
 
 /// Removes a question when its runner no longer waits for the answer.
-struct Holding<'a> {
+struct HeldQuestionGuard<'a> {
     context: &'a KeptContext,
     number: u64,
 }
 
-impl Drop for Holding<'_> {
+impl Drop for HeldQuestionGuard<'_> {
     fn drop(&mut self) {
         let questions = &mut self.context.here.lock().questions;
         questions.retain(|held| held.question.number != self.number);
@@ -100,7 +100,7 @@ impl Run {
         let context = &*self.kept.context;
         let number = fastrand::u64(..);
         let (answer_to, answer) = oneshot::channel();
-        let _holding = Holding { context, number };
+        let _holding = HeldQuestionGuard { context, number };
         context.here.lock().questions.push(HeldQuestion {
             call: self.id(),
             may_belong_to_others,
@@ -122,7 +122,10 @@ impl KeptHandle {
         if !client.can_be_asked() {
             return Vec::new();
         }
-        let mut questions = self.context.inquire(Inquiry { call, answer: None }).await;
+        let mut questions = self
+            .context
+            .inquire(QuestionsRequest { call, answer: None })
+            .await;
         questions.retain(|question| client.admits(&question.method, question.params().as_deref()));
         questions
     }
@@ -154,7 +157,7 @@ impl KeptHandle {
             is_error: matches!(reply, RawReply::Error(_)),
             text: text.get().to_owned(),
         });
-        self.context.inquire(Inquiry { call, answer }).await;
+        self.context.inquire(QuestionsRequest { call, answer }).await;
     }
 }
 
@@ -163,7 +166,7 @@ impl KeptContext {
         self.records.get(&call.to_string()).ok().flatten()
     }
 
-    async fn inquire(&self, inquiry: Inquiry) -> Vec<OpenQuestion> {
+    async fn inquire(&self, inquiry: QuestionsRequest) -> Vec<OpenQuestion> {
         let call = self.record_of(inquiry.call).and_then(|record| record.call);
         let running = call.filter(|call| call.stage == Stage::Running);
         let Some(runner) = running.and_then(|call| call.runner) else {
@@ -182,7 +185,7 @@ impl KeptContext {
         }
     }
 
-    fn answer_inquiry(&self, inquiry: Inquiry) -> Vec<OpenQuestion> {
+    fn answer_inquiry(&self, inquiry: QuestionsRequest) -> Vec<OpenQuestion> {
         let mut questions = self.questions_of(inquiry.call);
         if let Some(answer) = inquiry.answer
             && let Some(position) = questions.iter().position(|open| open.number == answer.number)

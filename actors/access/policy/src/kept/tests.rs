@@ -127,7 +127,7 @@ fn messages_are_pinned() {
         .with::<String>("file_to_copy")
         .with::<bool>("is_copied")
         .with::<Vec<LongCallId>>("changed_calls")
-        .with::<questions::Inquiry>("question_inquiry")
+        .with::<questions::QuestionsRequest>("question_inquiry")
         .with::<Vec<OpenQuestion>>("open_questions")
         .check();
 }

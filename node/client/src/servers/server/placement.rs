@@ -3,7 +3,7 @@
 use std::{process::ExitCode, time::Duration};
 
 use clap::Args;
-use troupe_protocol::server::{Generation, Operation, ServerMove, ServerPlacement};
+use troupe_protocol::server::{McpGeneration, Operation, ServerMove, ServerPlacement};
 use troupe_protocol::text::escaped;
 
 use super::headings;
@@ -83,7 +83,7 @@ pub fn lines(operation: &Operation, placement: Option<&ServerPlacement>) -> Vec<
     lines.extend(operation.on.clone().map(|on| ("only on", on)));
     lines.extend(operation.stateless.then(|| ("stateless", "yes".to_owned())));
     lines.extend(operation.replicas.map(|count| ("replicas", count.to_string())));
-    if let Some(chosen @ (Generation::Legacy | Generation::Modern)) = operation.generation {
+    if let Some(chosen @ (McpGeneration::Legacy | McpGeneration::Modern)) = operation.generation {
         lines.push(("generation", <&str>::from(chosen).to_owned()));
     }
     lines

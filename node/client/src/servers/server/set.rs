@@ -4,7 +4,7 @@ use std::{collections::BTreeMap, process::ExitCode};
 
 use clap::Args;
 use troupe_protocol::server::{
-    Accounts, ClearText, Generation, OpenApiSource, ServerPatch, Sharing, TransportKind,
+    Accounts, ClearText, McpGeneration, OpenApiSource, ServerPatch, Sharing, TransportKind,
 };
 
 use super::{
@@ -88,7 +88,7 @@ pub struct SetArgs {
     /// Generation of MCP in which the server is called, if it has both: auto, legacy (up to 2025-11-25) or modern (2026-07-28). A change
     /// restarts the server.
     #[arg(long, value_name = "GENERATION", value_parser = super::generation, help_heading = headings::SHARING)]
-    generation: Option<Generation>,
+    generation: Option<McpGeneration>,
     /// Maximum number of concurrent calls per connection; 0 selects upstream.calls_in_flight_max in cluster.toml.
     #[arg(long, value_name = "N", help_heading = headings::SHARING)]
     calls_max: Option<u32>,

@@ -15,17 +15,15 @@ use troupe_protocol::mcp::{Era, ListKind};
 use troupe_protocol::observe::ExitReason;
 use troupe_runtime::{Actor, ActorError, Context, Deadline};
 
-use super::connect::{ConnectFailure, ConnectionDependencies, connect};
-use super::hang;
 use super::state::{Lifecycle, LifecycleAction, Phase};
+use super::{attempt, hang};
 use crate::upstream::call::calls::HELD_FOR;
 use crate::upstream::call::circuit::CircuitTransition;
 use crate::upstream::call::pooled_server::{ConnectionState, Pause, PooledServer};
-use crate::upstream::credentials::account::{connect_without_account, may_lack_account};
 use crate::upstream::credentials::oauth::Bearers;
-use crate::upstream::messages::{UpstreamEvent, UpstreamMessage, connect_error};
+use crate::upstream::messages::{UpstreamEvent, UpstreamMessage};
 use crate::upstream::placed::UpstreamNews;
-use crate::upstream::sources::{self, SecretFailure, SecretSource};
+use crate::upstream::sources::{self, SecretSource};
 use crate::upstream::transport::connection::Connection;
 use crate::upstream::transport::connection_context::{Notice, OnNotice};
 use crate::upstream::transport::dormant::Recording;
@@ -101,7 +99,6 @@ impl UpstreamActor {
         }));
     }
 
-    /// One attempt to connect. Resolved secrets exist only for its duration.
     fn connecting(
         &self,
         attempt: u64,
@@ -111,75 +108,8 @@ impl UpstreamActor {
         let bearers = Arc::clone(&self.bearers);
         let on_notice = on_notice(ctx);
         async move {
-            if !pooled_server.may_run() {
-                let outcome = Err(UpstreamError::Stopped(pooled_server.name.clone()));
-                return UpstreamMessage::Connected { attempt, outcome };
-            }
-            // Before the start timeout begins: the files may have to come from another node.
-            if pooled_server.is_process()
-                && let Err(reason) = pooled_server.processes.before_start().await
-            {
-                let server = pooled_server.name.clone();
-                let outcome = Err(UpstreamError::Unreachable { server, reason });
-                return UpstreamMessage::Connected { attempt, outcome };
-            }
-            let transport = pooled_server.transport_to_connect();
-            let startup = pooled_server.startup(&transport);
-            let deadline = Deadline::within(startup.timeout.duration());
-            let mut dependencies = ConnectionDependencies {
-                calls: Arc::clone(&pooled_server.calls),
-                log: Arc::clone(&pooled_server.log),
-                on_notice,
-                settings: Arc::clone(&pooled_server.settings),
-                profile: pooled_server.connection_key.profile,
-                is_legacy: pooled_server.connection_key.is_legacy,
-                identity: pooled_server.connection_key.identity.clone(),
-                session: None,
-                options: pooled_server.options.lock().clone(),
-                startup: Arc::new(startup),
-                processes: Some(Arc::clone(&pooled_server.processes)),
-            };
-            let resolved =
-                sources::resolve(&pooled_server.name, &transport, &*secrets, &bearers, deadline).await;
-            let endpoint = match resolved {
-                Ok(endpoint) => endpoint,
-                Err(SecretFailure { code, reason }) => {
-                    *pooled_server.secrets_in_use.lock() = None;
-                    if code == Code::AccountNeeded && pooled_server.is_without_account() {
-                        let connection = connect_without_account(&pooled_server, &dependencies);
-                        let outcome = Ok(Box::new(connection));
-                        return UpstreamMessage::Connected { attempt, outcome };
-                    }
-                    let server = pooled_server.name.clone();
-                    return UpstreamMessage::Connected {
-                        attempt,
-                        outcome: Err(UpstreamError::Secret { server, reason, code }),
-                    };
-                }
-            };
-            *pooled_server.secrets_in_use.lock() = Some(endpoint.fingerprint());
-            if attempt == 1
-                && let Some(recording) = pooled_server.recorded().await
-            {
-                let outcome = Ok(Box::new(pooled_server.dormant(recording, dependencies.on_notice)));
-                return UpstreamMessage::Connected { attempt, outcome };
-            }
-            dependencies.session = pooled_server.session_to_resume(&endpoint);
-            let hint = *pooled_server.era.lock();
-            let mut connected = connect(&endpoint, &dependencies, hint).await;
-            let lacks_account =
-                |failure: &ConnectFailure| may_lack_account(failure, pooled_server.is_process());
-            if pooled_server.is_without_account() && connected.as_ref().is_err_and(lacks_account) {
-                connected = Ok(connect_without_account(&pooled_server, &dependencies));
-            }
-            if pooled_server.connection_key.is_legacy {
-                let rejects = |failure: &ConnectFailure| failure.is_rejection(pooled_server.is_process());
-                pooled_server.set_rejects_clients(connected.as_ref().is_err_and(rejects));
-            }
-            let outcome = connected
-                .map(Box::new)
-                .map_err(|failure| pooled_server.as_login_to_connect(failure))
-                .map_err(|failure| pooled_server.on_this_node(connect_error(&pooled_server.name, failure)));
+            let connected = attempt::run(&pooled_server, &*secrets, &bearers, on_notice, attempt == 1).await;
+            let outcome = connected.map(Box::new);
             UpstreamMessage::Connected { attempt, outcome }
         }
     }

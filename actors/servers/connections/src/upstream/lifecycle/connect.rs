@@ -49,7 +49,7 @@ impl ConnectFailure {
             Self::CommandNotFound { .. } => false,
             Self::Other(Failure::Lost(_) | Failure::NotSent(_)) => is_process,
             Self::Other(Failure::Refused {
-                status: 404 | 405, ..
+                status: 403..=405, ..
             }) => true,
             Self::Other(failure) => failure.is_rejection(),
         }

@@ -2,7 +2,7 @@
 //!
 //! # Layout
 //! - `starter`: the actor that starts and stops the others, on demand and as the registry changes
-//! - `actor`: the actor of one server, which connects and reconnects; `state` decides when
+//! - `actor`: the actor of one server, which connects and reconnects; `state` decides when; `attempt`: one attempt
 //! - `connect`, `era`, `greeting`: connecting, protocol detection and handshake; `trial`: a test before a server is registered
 //! - `startup`: progress and timeout of a start; package tools such as `npx` install servers first
 //! - `crash`: the error that explains a server's end; `web_server`: detects programs that are web servers instead of
@@ -10,6 +10,7 @@
 //! - `hang`: replaces a process that no longer responds; [`orphans`]: ends processes that outlive their node
 
 pub(super) mod actor;
+mod attempt;
 pub(super) mod connect;
 pub(super) mod crash;
 pub(super) mod era;

@@ -248,10 +248,13 @@ impl Starter {
     fn release_sessions(&self, ctx: &Context<Self>) -> bool {
         let mut has_calls = false;
         for pooled_server in self.connection_pool.dedicated.load().values() {
-            let node = self
-                .connection_pool
-                .locate_session(&pooled_server.name, &pooled_server.connection_key);
-            if !matches!(node, Some(ActorLocation::At(..))) {
+            let is_elsewhere = self.connection_pool.places_sessions()
+                && pooled_server.is_placed_session()
+                && matches!(
+                    self.connection_pool.cluster.locate(&pooled_server.address),
+                    ActorLocation::At(..)
+                );
+            if !is_elsewhere {
                 continue;
             }
             if pooled_server.calls.len() > 0 {

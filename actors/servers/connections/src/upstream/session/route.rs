@@ -12,7 +12,13 @@ use troupe_runtime::{Deadline, OpaqueArc, boxed};
 use crate::upstream::call::connection_key::{ConnectionKey, Identity};
 use crate::upstream::call::connection_pool::UpstreamConnectionPool;
 use crate::upstream::call::handle::Target;
+use crate::upstream::call::lists::FOR_LISTS;
 use crate::upstream::placed::{self, PlacedServer};
+
+/// Whether a connection is that of a person or program. A session in which only lists are read keeps no state.
+pub(super) fn is_of_person(key: &ConnectionKey) -> bool {
+    matches!(&key.identity, Identity::Principal(identity) if identity != FOR_LISTS)
+}
 
 impl UpstreamConnectionPool {
     /// Whether the server issues session IDs in the legacy generation, as far as this node knows.
@@ -27,6 +33,11 @@ impl UpstreamConnectionPool {
         })
     }
 
+    /// Whether this node can reach a majority, and all nodes agree where a session is.
+    pub(in crate::upstream) fn places_sessions(&self) -> bool {
+        self.cluster.holds_lease() && self.cluster.membership().format() >= ClusterFormat::V5
+    }
+
     /// Where the connection with this key belongs, if it has a person's session; `None` if this node connects by itself. A client's
     /// own session is on one node already.
     pub(in crate::upstream) fn locate_session(
@@ -34,12 +45,11 @@ impl UpstreamConnectionPool {
         name: &ServerName,
         key: &ConnectionKey,
     ) -> Option<ActorLocation> {
-        let is_placed = matches!(key.identity, Identity::Principal(_))
+        let is_placed = is_of_person(key)
             && self.has_legacy_sessions(name)
             && (key.is_legacy || !self.is_modern(name))
             && !self.is_personal(name)
-            && self.cluster.holds_lease()
-            && self.cluster.membership().format() >= ClusterFormat::V5;
+            && self.places_sessions();
         is_placed.then(|| self.cluster.locate(&placed::address_of(name, &key.identity)))
     }
 

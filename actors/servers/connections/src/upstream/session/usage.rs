@@ -12,9 +12,9 @@ use troupe_protocol::jsonrpc::RawReply;
 use troupe_protocol::upstream::UpstreamInfo;
 use troupe_runtime::boxed;
 
+use super::route::is_of_person;
 use super::store::{ResumableSession, StoredSessions};
 use crate::upstream::call::calls::CallerId;
-use crate::upstream::call::connection_key::Identity;
 use crate::upstream::call::pooled_server::PooledServer;
 use crate::upstream::messages::CallOptions;
 use crate::upstream::transport::connection::Connection;
@@ -101,9 +101,7 @@ impl PooledServer {
 
     /// Whether other nodes send a person's requests to this connection, although the server is not placed.
     pub(in crate::upstream) fn is_placed_session(&self) -> bool {
-        matches!(self.connection_key.identity, Identity::Principal(_))
-            && self.has_session()
-            && !self.is_personal
+        is_of_person(&self.connection_key) && self.has_session() && !self.is_personal
     }
 
     /// Troupe itself uses the sessions that all callers share, on each node, so they are not stored.

@@ -29,7 +29,7 @@ use troupe_protocol::{
     error::Code,
     health::{HealthHistory, HealthReport, HealthStatus, TestReport},
     server::{
-        Audience, Generation, ImportReport, ImportSource, NewServer, Operation, ServerDetail, ServerName,
+        Audience, ImportReport, ImportSource, McpGeneration, NewServer, Operation, ServerDetail, ServerName,
         ServerPage, ServerPatch, ServerQuery, ServerSummary, Sharing,
     },
 };
@@ -355,7 +355,7 @@ async fn test_server(
         .map(Duration::from_millis);
     let era_policy = match new.command {
         Some(_) => EraPolicy::of_command(&Operation {
-            generation: new.generation.or(Some(Generation::Auto)),
+            generation: new.generation.or(Some(McpGeneration::Auto)),
             stateless: new.stateless.unwrap_or_default(),
             sharing: new.sharing.unwrap_or_default(),
             process_per_capabilities: new.process_per_capabilities.unwrap_or_default(),

@@ -45,7 +45,7 @@ const OUTDATED_AFTER_MS: i64 = 60_000;
 
 /// The result of reading a list.
 #[derive(Clone)]
-struct Reading {
+struct ListReading {
     key: ListKey,
     origin: String,
     read_at_ms: i64,
@@ -54,7 +54,7 @@ struct Reading {
 }
 
 struct CachedReading {
-    reading: Reading,
+    reading: ListReading,
     /// `None` if another node has read the list from the server.
     queued_at: Option<Instant>,
 }
@@ -79,7 +79,7 @@ pub struct StoredLists {
     /// The shared lists, by the key of their record.
     cached: Mutex<HashMap<String, CachedReading>>,
     /// The lists to compare with their records, by the same key.
-    queued: Mutex<HashMap<String, Reading>>,
+    queued: Mutex<HashMap<String, ListReading>>,
     has_queued: Notify,
 }
 
@@ -165,7 +165,7 @@ impl StoredLists {
     /// Stores a list that this node has read from its server, in the background. `None` discards the stored list.
     pub(in crate::upstream) fn put(&self, key: ListKey, origin: String, list: Option<GivenList>) {
         let record_key = key.to_record_key();
-        let reading = Reading {
+        let reading = ListReading {
             key,
             origin,
             read_at_ms: now_ms(),
@@ -195,7 +195,7 @@ impl StoredLists {
     /// Caches a shared list that the server's node has sent. That node may be unable to store it.
     pub(in crate::upstream) fn cache(&self, key: ListKey, list: GivenList) {
         if let Some(origin) = self.current_origin(&key.server, None) {
-            self.cache_reading(Reading {
+            self.cache_reading(ListReading {
                 key,
                 origin,
                 read_at_ms: now_ms(),
@@ -204,7 +204,7 @@ impl StoredLists {
         }
     }
 
-    fn cache_reading(&self, reading: Reading) {
+    fn cache_reading(&self, reading: ListReading) {
         let record_key = reading.key.to_record_key();
         let queued_at = None;
         self.cached
@@ -218,7 +218,7 @@ impl StoredLists {
         self.cached_reading(key, &origin)?.list
     }
 
-    fn cached_reading(&self, key: &ListKey, origin: &str) -> Option<Reading> {
+    fn cached_reading(&self, key: &ListKey, origin: &str) -> Option<ListReading> {
         let cached = self.cached.lock();
         let reading = &cached.get(&key.to_record_key())?.reading;
         (reading.origin == origin).then(|| reading.clone())
@@ -241,7 +241,7 @@ impl StoredLists {
         };
         let list = record.list(key.kind).await;
         if key.is_shared() {
-            self.cache_reading(Reading {
+            self.cache_reading(ListReading {
                 key: key.clone(),
                 origin,
                 read_at_ms: record.read_at_ms,
@@ -316,7 +316,7 @@ impl StoredLists {
     }
 
     /// Makes the record agree with a reading. Writes nothing if it does.
-    async fn write(&self, key: &str, reading: &Reading, logs: &ServerLogs) -> Result<(), ListWriteError> {
+    async fn write(&self, key: &str, reading: &ListReading, logs: &ServerLogs) -> Result<(), ListWriteError> {
         let format = self.cluster.membership().format();
         format.require(ClusterFormat::V5, "a stored list")?;
         let ListKey {
@@ -368,7 +368,7 @@ impl StoredLists {
     }
 
     /// Whether a dedicated connection has read the shared list, and its callers may be shown that one.
-    fn is_covered_by_shared(&self, reading: &Reading) -> bool {
+    fn is_covered_by_shared(&self, reading: &ListReading) -> bool {
         let ListKey { server, kind, .. } = &reading.key;
         let Some(list) = &reading.list else {
             return false;
@@ -418,7 +418,7 @@ impl StoredLists {
 
 impl CachedReading {
     /// Whether this node has recently queued the same list.
-    fn covers(&self, reading: &Reading) -> bool {
+    fn covers(&self, reading: &ListReading) -> bool {
         let is_recent = self.queued_at.is_some_and(|at| at.elapsed() < COMPARE_PAUSE);
         let lists = self.reading.list.as_ref().zip(reading.list.as_ref());
         is_recent

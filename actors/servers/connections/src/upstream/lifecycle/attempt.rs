@@ -1,0 +1,80 @@
+//! One attempt of a connection's actor to connect: from the server's entry and its secrets to a connection, or the error for callers.
+
+use std::sync::Arc;
+
+use troupe_outbound::UpstreamError;
+use troupe_protocol::error::Code;
+use troupe_runtime::Deadline;
+
+use super::connect::{ConnectFailure, ConnectionDependencies, connect};
+use crate::upstream::call::pooled_server::PooledServer;
+use crate::upstream::credentials::account::{connect_without_account, may_lack_account};
+use crate::upstream::credentials::oauth::Bearers;
+use crate::upstream::messages::connect_error;
+use crate::upstream::sources::{self, SecretFailure, SecretSource};
+use crate::upstream::transport::connection::Connection;
+use crate::upstream::transport::connection_context::OnNotice;
+
+/// Resolved secrets exist only for the duration of the attempt. The first attempt does not start a process that was idle.
+pub(super) async fn run(
+    pooled_server: &Arc<PooledServer>,
+    secrets: &dyn SecretSource,
+    bearers: &Bearers,
+    on_notice: OnNotice,
+    is_first: bool,
+) -> Result<Connection, UpstreamError> {
+    let server = pooled_server.name.clone();
+    if !pooled_server.may_run() {
+        return Err(UpstreamError::Stopped(server));
+    }
+    // Before the start timeout begins: the files may have to come from another node.
+    if pooled_server.is_process()
+        && let Err(reason) = pooled_server.processes.before_start().await
+    {
+        return Err(UpstreamError::Unreachable { server, reason });
+    }
+    let transport = pooled_server.transport_to_connect();
+    let startup = pooled_server.startup(&transport);
+    let deadline = Deadline::within(startup.timeout.duration());
+    let mut dependencies = ConnectionDependencies {
+        calls: Arc::clone(&pooled_server.calls),
+        log: Arc::clone(&pooled_server.log),
+        on_notice,
+        settings: Arc::clone(&pooled_server.settings),
+        profile: pooled_server.connection_key.profile,
+        is_legacy: pooled_server.connection_key.is_legacy,
+        identity: pooled_server.connection_key.identity.clone(),
+        session: None,
+        options: pooled_server.options.lock().clone(),
+        startup: Arc::new(startup),
+        processes: Some(Arc::clone(&pooled_server.processes)),
+    };
+    let endpoint = match sources::resolve(&server, &transport, secrets, bearers, deadline).await {
+        Ok(endpoint) => endpoint,
+        Err(SecretFailure { code, reason }) => {
+            *pooled_server.secrets_in_use.lock() = None;
+            if code == Code::AccountNeeded && pooled_server.is_without_account() {
+                return Ok(connect_without_account(pooled_server, &dependencies));
+            }
+            return Err(UpstreamError::Secret { server, reason, code });
+        }
+    };
+    *pooled_server.secrets_in_use.lock() = Some(endpoint.fingerprint());
+    if is_first && let Some(recording) = pooled_server.recorded().await {
+        return Ok(pooled_server.dormant(recording, dependencies.on_notice));
+    }
+    dependencies.session = pooled_server.session_to_resume(&endpoint);
+    let hint = *pooled_server.era.lock();
+    let mut connected = connect(&endpoint, &dependencies, hint).await;
+    let lacks_account = |failure: &ConnectFailure| may_lack_account(failure, pooled_server.is_process());
+    if pooled_server.is_without_account() && connected.as_ref().is_err_and(lacks_account) {
+        connected = Ok(connect_without_account(pooled_server, &dependencies));
+    }
+    if pooled_server.connection_key.is_legacy {
+        let rejects = |failure: &ConnectFailure| failure.is_rejection(pooled_server.is_process());
+        pooled_server.set_rejects_clients(connected.as_ref().is_err_and(rejects));
+    }
+    connected
+        .map_err(|failure| pooled_server.as_login_to_connect(failure))
+        .map_err(|failure| pooled_server.on_this_node(connect_error(&server, failure)))
+}
