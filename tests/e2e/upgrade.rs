@@ -447,6 +447,7 @@ async fn a_stored_command_keeps_its_generation_and_sessions_are_placed_after_the
     cluster.nodes[0]
         .add_server_with("desk", &["--stateless"], &desk)
         .await;
+    cluster.nodes[0].add_server("forms", &desk).await;
     let url = format!("http://{address}/mcp");
     cluster.nodes[0]
         .cli(&["server", "add", "shop", "--url", &url])
@@ -471,6 +472,12 @@ async fn a_stored_command_keeps_its_generation_and_sessions_are_placed_after_the
     for node in 0..3 {
         wait_released(&cluster, node, &[]).await;
     }
+    // Its first call restarts the process in the newer generation, also from a node that does not run it.
+    let elsewhere = &cluster.nodes[(cluster.node_of("forms").await + 1) % 3];
+    assert_eq!(
+        said(elsewhere, Era::Modern, "forms__confirm", json!({})).await,
+        "accept"
+    );
     let mut last = String::new();
     for (node, item) in cluster.nodes.iter().zip(["a", "b", "c"]) {
         last = said(node, Era::Legacy, "shop__add", json!({ "item": item })).await;

@@ -1,5 +1,6 @@
 """A basket for each MCP session, on the official Python SDK 2.x, which has both eras. basket.py PORT"""
 
+import asyncio
 import socket
 import sys
 
@@ -17,6 +18,13 @@ async def add(ctx: Context, item: str) -> str:
     basket = baskets.setdefault(session, []) if session else []
     basket.append(item)
     return " ".join(basket)
+
+
+@server.tool()
+async def weigh() -> str:
+    """Takes a second."""
+    await asyncio.sleep(1)
+    return "light"
 
 
 listener = socket.create_server(("127.0.0.1", int(sys.argv[1])))

@@ -83,7 +83,8 @@ async fn a_legacy_server_on_another_node_gets_the_values_of_its_form() {
 async fn a_modern_server_gets_the_reply_and_a_request_for_input_is_no_result() {
     let Some(desk) = parts::desk(None) else { return };
     let node = Node::start().await;
-    node.add_server("desk", &desk).await;
+    node.add_server_with("desk", &["--generation", "modern"], &desk)
+        .await;
     node.wait_tools("desk").await;
     let (api, id) = (&node.api, open(&node.api).await);
     let path = format!("/api/v1/conversations/{id}/form");

@@ -154,3 +154,29 @@ async fn a_server_that_is_late_with_its_first_answer_keeps_its_generation() {
     };
     eventually("a session for the modern client", PATIENCE, has_session).await;
 }
+
+#[tokio::test]
+async fn the_notice_of_a_new_session_is_not_lost_with_an_unread_result() {
+    let Some((command, url)) = basket() else { return };
+    let mut server = ServerProcess::start(&command, &[]).await;
+    let node = Node::start().await;
+    register(&node, &url).await;
+    node.cli(&["server", "set", "shop", "--answer-within", "weigh=500ms"])
+        .await
+        .ok();
+    let client = node.mcp("/mcp", Era::Legacy).await;
+    assert_eq!(add_as(&client, "a").await, "a");
+
+    server.kill().await;
+    let _server = ServerProcess::start(&command, &[]).await;
+    let early = mcp::text(&mcp::call(&client, "shop__weigh", json!({})).await.unwrap());
+    assert!(early.contains("still running"), "{early}");
+    let has_ended = async || {
+        let calls = node.api.try_get("/api/v1/me/calls").await?;
+        (calls["items"][0]["state"] == "succeeded").then_some(())
+    };
+    eventually("the end of the long call", PATIENCE, has_ended).await;
+    let next = add_as(&client, "b").await;
+    assert!(next.starts_with("b\nThe earlier session"), "{next}");
+    assert_eq!(add_as(&client, "c").await, "b c");
+}

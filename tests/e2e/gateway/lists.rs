@@ -224,7 +224,7 @@ async fn a_new_command_discards_the_list_and_a_tool_names_the_missing_server() {
         starting
     );
     for answer in [at_all, at_desk] {
-        assert!(answer.contains("all servers can be called now"), "{answer}");
+        assert!(answer.contains("all servers are listed now"), "{answer}");
     }
     assert_eq!(names(&node.api).await, ["slow__new"]);
 

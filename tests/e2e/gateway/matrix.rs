@@ -135,6 +135,9 @@ impl Server {
         };
         if self.process_per_capabilities {
             new["process_per_capabilities"] = json!(true);
+        } else if self.transport == Transport::Stdio && self.eras == "both" {
+            // A shared process would use one era for all clients.
+            new["stateless"] = json!(true);
         }
         new["tool_timeouts_ms"] = json!({ "test_long_call": LONG_CALL_TIMEOUT_MS });
         node.api.post("/api/v1/servers", &new).await.ok();

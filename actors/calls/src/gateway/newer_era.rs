@@ -1,8 +1,8 @@
 //! Requests that a process for all clients cannot serve in the older era, which it uses to be able to ask its callers.
 //!
 //! A tool written for 2026-07-28 alone returns its questions as a result, and expects to be called again with the answers.
-//! SDKs refuse such a result in the older era. If that was the process's first call, it restarts in the newer era and gets
-//! the request again. Later it may have state that a restart would lose, so the error names the option instead.
+//! SDKs refuse such a result in the older era. The error then names the option that chooses the era. A command of release 0.4
+//! or earlier restarts in the newer era instead and gets the request again, if that was its first call.
 
 use std::time::Duration;
 

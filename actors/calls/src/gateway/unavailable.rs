@@ -76,7 +76,7 @@ impl Gateway {
         }
         let which = if lines.is_empty() { "all" } else { "all other" };
         lines.push(format!(
-            "The tools of {which} servers can be called now. If you do not see them, use find_tools and call_tool where you \
+            "The tools of {which} servers are listed now. If you do not see them, use find_tools and call_tool where you \
              have these, or ask the user to reconnect."
         ));
         let mut result = json!({ "content": [{ "type": "text", "text": lines.join("\n") }] });

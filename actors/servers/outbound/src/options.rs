@@ -32,9 +32,10 @@ pub enum EraPolicy {
     /// In the modern one, except for legacy clients that accept requests.
     #[default]
     OfAnsweringClient,
-    /// In the legacy one, where the process can ask all clients, unless its first call needs the modern one.
+    /// In the legacy one, where the process can ask all clients.
     LegacyFirst,
-    /// The same, for commands of release 0.4 and earlier. With modern tasks, legacy clients that accept requests share a second process.
+    /// For commands of release 0.4 and earlier: the same, unless the first call needs the modern one or the server has modern tasks.
+    /// With such tasks, legacy clients that accept requests share a second process.
     LegacyUnlessTasks,
     /// In the one that an administrator has chosen.
     Chosen(Era),

@@ -181,8 +181,8 @@ pub struct AddArgs {
     /// Generation of MCP in which the server is called, if it has both: auto, legacy (up to 2025-11-25) or modern (2026-07-28) [default: auto].
     ///
     /// With auto, a call runs in its client's generation if the server has a URL, --stateless or --sharing per_session. A shared
-    /// process is legacy, so that it can ask all clients during a call. If its first call returns `input_required`, it restarts
-    /// as modern, and that call runs twice up to its question. Choose modern for such tools, and for tasks of 2026-07-28.
+    /// process is legacy, so that it can ask all clients during a call. Choose modern for tools that return
+    /// `input_required`, and for tasks of 2026-07-28.
     #[arg(long, value_name = "GENERATION", value_parser = generation, help_heading = headings::SHARING)]
     generation: Option<McpGeneration>,
     /// Maximum number of concurrent calls per connection [default: upstream.calls_in_flight_max in cluster.toml].

@@ -104,11 +104,13 @@ async fn a_shared_process_asks_its_callers_at_every_node_or_names_the_option() {
 }
 
 #[tokio::test]
-async fn a_process_whose_first_call_needs_the_newer_era_restarts_in_it() {
+async fn a_process_in_the_newer_era_asks_all_clients_at_every_node() {
     let Some(desk) = parts::desk(None) else { return };
     let cluster = Cluster::start(3).await;
     let (first, key) = (&cluster.nodes[0], &cluster.nodes[0].key);
-    first.add_server("desk", &desk).await;
+    first
+        .add_server_with("desk", &["--generation", "modern"], &desk)
+        .await;
     let mut processes = BTreeSet::new();
     let owner = cluster.owner("desk.py").await;
     // The first call enters at a node that does not run the process.
@@ -131,8 +133,12 @@ async fn a_shared_process_stays_one_in_the_generation_that_is_chosen_for_it() {
     node.add_server("desk", &desk).await;
     let modern = connect(Person::default(), &node, &node.key, Era::Modern).await;
     let legacy = connect(Person::default(), &node, &node.key, Era::Legacy).await;
-    assert_eq!(said(&modern, "sign").await, "ada");
     let refusal = said(&modern, "confirm").await;
+    assert_eq!(
+        said(&modern, "sign").await,
+        "ada",
+        "the first call has changed no generation"
+    );
     assert!(
         refusal.contains("server set desk --generation modern"),
         "{refusal}"

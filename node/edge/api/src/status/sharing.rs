@@ -7,7 +7,7 @@ use troupe_protocol::server::{Operation, ServerName};
 use crate::state::ApiState;
 use troupe_protocol::mcp::Era;
 
-/// Maximum number of servers with advice in one status. The next ones follow when these are settled.
+/// Maximum number of notes in one status. The next ones follow when these are settled.
 const ADVISED_MAX: usize = 20;
 
 const ONE_PROCESS: &str = "all clients and users share the process, and what it keeps open. It gets neither a client's roots \
@@ -26,13 +26,6 @@ const ONE_SESSION: &str = "all users share one session for each node, and what t
 const OWN_SESSIONS: &str = "each user gets a separate session. To share one session, set --sharing shared";
 
 pub(crate) fn note(state: &ApiState, name: &ServerName, operation: &Operation) -> Option<&'static str> {
-    let info = state.upstreams.info(name);
-    let era_policy = EraPolicy::of(operation);
-    if matches!(era_policy, EraPolicy::LegacyFirst | EraPolicy::LegacyUnlessTasks)
-        && info.as_ref().is_some_and(|info| info.process.needs_modern_era)
-    {
-        return Some(NEEDS_MODERN);
-    }
     if operation.sharing_chosen == Some(true)
         || !operation.sharing.is_shared()
         || !operation.accounts.are_shared()
@@ -44,11 +37,12 @@ pub(crate) fn note(state: &ApiState, name: &ServerName, operation: &Operation) -
         let note = if is_new { OWN_SESSIONS } else { ONE_SESSION };
         return state.upstreams.issues_session_ids(name).then_some(note);
     }
+    let info = state.upstreams.info(name);
     let has_tasks_in = |era| {
         info.as_ref()
             .is_some_and(|info| info.era == era && info.has_task_extension())
     };
-    Some(match era_policy {
+    Some(match EraPolicy::of(operation) {
         _ if info.as_ref().is_some_and(|info| info.process.asks_for_roots) => NO_ROOTS,
         EraPolicy::LegacyUnlessTasks if is_new && has_tasks_in(Era::Modern) => TWO_PROCESSES,
         EraPolicy::LegacyFirst if has_tasks_in(Era::Legacy) => HAS_TASKS,
@@ -56,22 +50,34 @@ pub(crate) fn note(state: &ApiState, name: &ServerName, operation: &Operation) -
     })
 }
 
+/// Whether a call has failed in a generation that nobody has chosen.
+fn needs_modern(state: &ApiState, name: &ServerName, operation: &Operation) -> bool {
+    matches!(
+        EraPolicy::of(operation),
+        EraPolicy::LegacyFirst | EraPolicy::LegacyUnlessTasks
+    ) && state
+        .upstreams
+        .info(name)
+        .is_some_and(|info| info.process.needs_modern_era)
+}
+
 /// The notes that call for a choice.
 pub(crate) fn advice(state: &ApiState) -> Vec<Warning> {
-    let registry = state.registry.view();
-    let advice = registry.enabled().filter_map(|entry| {
-        let note = note(state, &entry.name, &entry.operation)?;
-        let code = match note {
-            NO_ROOTS | ONE_SESSION => "sharing_not_chosen",
-            NEEDS_MODERN => "generation_not_chosen",
-            _ => return None,
-        };
-        Some(Warning {
+    let mut advice = Vec::new();
+    for entry in state.registry.view().enabled() {
+        let warning = |code: &str, text: &str| Warning {
             code: code.to_owned(),
             severity: Severity::Info,
-            text: format!("{}: {note}", entry.name),
+            text: format!("{}: {text}", entry.name),
             subject: entry.name.to_string(),
-        })
-    });
-    advice.take(ADVISED_MAX).collect()
+        };
+        if let Some(note @ (NO_ROOTS | ONE_SESSION)) = note(state, &entry.name, &entry.operation) {
+            advice.push(warning("sharing_not_chosen", note));
+        }
+        if needs_modern(state, &entry.name, &entry.operation) {
+            advice.push(warning("generation_not_chosen", NEEDS_MODERN));
+        }
+    }
+    advice.truncate(ADVISED_MAX);
+    advice
 }

@@ -68,7 +68,7 @@ pub struct StoredSessions {
     tree: ReplicatedTree<SessionRecord>,
     cluster: ClusterHandle,
     vault: VaultHandle,
-    servers: Arc<dyn ServerSource>,
+    pub(super) servers: Arc<dyn ServerSource>,
 }
 
 impl fmt::Debug for StoredSessions {

@@ -1,5 +1,6 @@
 //! What a connection does with its MCP session: resumes it, stores it, notices a new one, and leaves or ends it.
 
+use std::borrow::Cow;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
@@ -17,11 +18,12 @@ use super::store::{ResumableSession, StoredSessions};
 use crate::upstream::call::calls::CallerId;
 use crate::upstream::call::pooled_server::PooledServer;
 use crate::upstream::messages::CallOptions;
+use crate::upstream::params::Envelope;
 use crate::upstream::transport::connection::Connection;
 use crate::upstream::transport::endpoint::Endpoint;
 
-const NEW_SESSION_NOTICE: &str = "The earlier session at this server had ended, so Troupe made this call in a new one. Whatever the \
-                                  server kept for the earlier session is gone.";
+const NEW_SESSION_NOTICE: &str = "The earlier session at this server has ended, and Troupe has opened a new one. Whatever the server \
+                                  kept for the earlier session is gone.";
 /// A session in use is stored again after this time, so that it does not count as unused.
 const STORE_AGAIN_AFTER: Duration = Duration::from_secs(24 * 3_600);
 /// Pause after a failed attempt to store a session, because a call waits for each.
@@ -38,10 +40,18 @@ pub(in crate::upstream) enum SessionEnd {
 
 /// Whether Troupe learns of a client's end.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub(in crate::upstream) enum ClientKind {
+enum ClientKind {
     WithSession,
     #[default]
     WithoutSession,
+}
+
+/// A tool call in a session.
+#[derive(Default)]
+pub(in crate::upstream) struct CallInSession {
+    client: ClientKind,
+    /// From when on its caller has an early answer, and may never read the result.
+    answered_early_at: Option<Instant>,
 }
 
 /// The use of sessions over one pooled connection.
@@ -57,6 +67,8 @@ struct UseState {
     /// The ID of the session in which the last tool call ran.
     last_id: Option<Vec<u8>>,
     last_client: ClientKind,
+    /// Whether the session was replaced, and no caller has certainly read that.
+    needs_notice: bool,
     /// Whether the session with that ID is stored.
     is_stored: bool,
     store_at: Option<Instant>,
@@ -144,20 +156,32 @@ impl PooledServer {
         (stored.endpoint_digest == state.endpoint_digest).then_some(stored)
     }
 
-    pub(in crate::upstream) fn client_kind(&self, options: &CallOptions) -> ClientKind {
-        let principal = options.principal.as_deref();
-        match (self.stored_sessions().and(principal), options.caller) {
-            (Some(principal), Some(caller)) if caller != CallerId::of_principal(principal) => {
-                ClientKind::WithSession
-            }
-            _ => ClientKind::WithoutSession,
+    pub(in crate::upstream) fn begin_call_in_session(
+        &self,
+        envelope: Envelope<'_>,
+        options: &CallOptions,
+    ) -> CallInSession {
+        let mut call = CallInSession::default();
+        let Some(sessions) = self.stored_sessions() else {
+            return call;
+        };
+        if let Some(principal) = &options.principal
+            && options
+                .caller
+                .is_some_and(|caller| caller != CallerId::of_principal(principal))
+        {
+            call.client = ClientKind::WithSession;
         }
+        let tool = || envelope.name().map(Cow::into_owned);
+        let answer_within = sessions.servers.answer_within(&self.name, &tool);
+        call.answered_early_at = answer_within.map(|within| Instant::now() + within);
+        call
     }
 
     /// Stores the session of a tool call. Returns the reply, with a notice if the call before it ran in another session.
     pub(in crate::upstream) async fn after_call_in_session(
         &self,
-        client: ClientKind,
+        call: CallInSession,
         reply: RawReply,
     ) -> RawReply {
         let Some(connection) = self.connection() else {
@@ -173,12 +197,14 @@ impl PooledServer {
                 stream_id.as_bytes()
             }
         };
-        let is_replaced;
+        let has_notice;
         let to_store;
         {
             let mut state = self.session.state.lock();
-            state.last_client = client;
-            is_replaced = state.last_id.as_ref().is_some_and(|last| last != id);
+            state.last_client = call.client;
+            let is_replaced = state.last_id.as_ref().is_some_and(|last| last != id);
+            has_notice = is_replaced || state.needs_notice;
+            state.needs_notice = has_notice && call.answered_early_at.is_some_and(|at| at <= Instant::now());
             if is_replaced || state.last_id.is_none() {
                 state.last_id = Some(id.to_vec());
                 state.is_stored = false;
@@ -202,7 +228,7 @@ impl PooledServer {
         if let Some(session) = to_store {
             boxed(|| self.store_session(session)).await;
         }
-        if is_replaced {
+        if has_notice {
             return with_notice(reply, NEW_SESSION_NOTICE.to_owned());
         }
         reply

@@ -56,11 +56,11 @@ impl PooledServer {
         if options.principal.is_none() && matches!(method, method::PING | method::DISCOVER) {
             return boxed(|| self.probe(method, envelope.params, options)).await;
         }
-        let in_session =
-            (method == method::TOOLS_CALL && self.has_session()).then(|| self.client_kind(&options));
+        let in_session = (method == method::TOOLS_CALL && self.has_session())
+            .then(|| self.begin_call_in_session(envelope, &options));
         let reply = self.request_traced(method, envelope, options).await?;
-        if let Some(client) = in_session {
-            return Ok(self.after_call_in_session(client, reply).await);
+        if let Some(call) = in_session {
+            return Ok(self.after_call_in_session(call, reply).await);
         }
         match &reply {
             RawReply::Result(page) if method == method::TOOLS_LIST && lists::has_annotations(page) => {
