@@ -62,9 +62,17 @@ async fn desk() -> (Node, Fixture, String) {
     let fixture = Fixture::start(FIXTURE, "both").await;
     let process = [FIXTURE, "legacy", "--stdio"].map(str::to_owned);
     node.add_server("process", &process).await;
-    node.cli(&["server", "add", "remote", "--url", &fixture.url])
-        .await
-        .ok();
+    // One server for each era. The fixture's slow tool waits as long as it is told only in the modern one.
+    let remote = [
+        "server",
+        "add",
+        "remote",
+        "--url",
+        &fixture.url,
+        "--generation",
+        "modern",
+    ];
+    node.cli(&remote).await.ok();
     node.wait_online("remote").await;
     let file = node.scratch().join("desk.toml");
     std::fs::write(&file, DESK).unwrap();
