@@ -135,6 +135,7 @@ test("the settings of a server are edited and saved", async () => {
   await dialog.getByLabel("Call timeout (ms)").fill("20000");
   await dialog.getByLabel("Maximum concurrent calls per connection").fill("7");
   await dialog.getByLabel("Process sharing", { exact: true }).selectOption("per_principal");
+  await dialog.getByLabel("MCP generation").selectOption("legacy");
   await dialog.getByLabel("Stateless").check();
   await dialog.getByLabel("Replicas").fill("2");
   await dialog.getByRole("button", { name: "Add timeout" }).click();
@@ -150,7 +151,7 @@ test("the settings of a server are edited and saved", async () => {
     { owner, call_timeout_ms, calls_max, sharing, tool_timeouts_ms },
     { owner: "team-time", call_timeout_ms: 20000, calls_max: 7, sharing: "per_principal", tool_timeouts_ms: { convert_time: 1500 } },
   );
-  assert.deepEqual([operation.stateless, operation.replicas], [true, 2]);
+  assert.deepEqual([operation.stateless, operation.replicas, operation.generation], [true, 2, "legacy"]);
   const placement = page.getByRole("region", { name: "Placement" });
   await placement.getByText("Reason", { exact: true }).waitFor();
   await placement.getByRole("button", { name: "Move" }).click();

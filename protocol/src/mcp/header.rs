@@ -22,6 +22,8 @@ pub const NAME: &str = "mcp-name";
 pub const PARAM_PREFIX: &str = "mcp-param-";
 /// ID of the last received event, to resume a stream (legacy).
 pub const LAST_EVENT_ID: &str = "last-event-id";
+/// Troupe's own: with the value `legacy`, a modern request reaches a server with a URL in the legacy generation, if it has both.
+pub const URL_GENERATION: &str = "troupe-url-generation";
 
 const ENCODED_PREFIX: &str = "=?base64?";
 const ENCODED_SUFFIX: &str = "?=";

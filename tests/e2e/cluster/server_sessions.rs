@@ -1,12 +1,14 @@
 //! A person's session at a server with a URL: it is the same through every node, and its loss is never silent.
 
+use std::process::Stdio;
 use std::time::Duration;
 
-use serde_json::json;
+use serde_json::{Value, json};
+use tokio::io::AsyncWriteExt;
 use troupe_tests::mcp::{self, Era};
 use troupe_tests::node::lasting_address;
 use troupe_tests::parts::CommandLine;
-use troupe_tests::{Cluster, ClusterOptions, Node, NodeOptions, ServerProcess, eventually, parts};
+use troupe_tests::{Cluster, ClusterOptions, Node, NodeOptions, ServerProcess, binary, eventually, parts};
 
 const PATIENCE: Duration = Duration::from_secs(60);
 
@@ -145,9 +147,10 @@ async fn a_server_that_is_late_with_its_first_answer_keeps_its_generation() {
     assert_eq!(add(&node, "a").await, "a");
     assert_eq!(add(&node, "b").await, "a b");
 
-    node.cli(&["server", "set", "shop", "--generation", "legacy"])
-        .await
-        .ok();
+    let set = ["server", "set", "shop", "--generation", "legacy"];
+    let printed = node.cli(&set).await;
+    assert!(!printed.stderr.contains("has no effect"), "{}", printed.stderr);
+    printed.ok();
     let has_session = async || {
         add_as(&modern, "c").await;
         add_as(&modern, "d").await.ends_with("c d").then_some(())
@@ -179,4 +182,182 @@ async fn the_notice_of_a_new_session_is_not_lost_with_an_unread_result() {
     let next = add_as(&client, "b").await;
     assert!(next.starts_with("b\nThe earlier session"), "{next}");
     assert_eq!(add_as(&client, "c").await, "b c");
+}
+
+/// Adds an item, and expects this basket and the notice of a new session.
+async fn assert_told(client: &mcp::Client, item: &str, basket: &str, after: &str) {
+    let result = add_as(client, item).await;
+    let expected = format!("{basket}\nThe earlier session");
+    assert!(result.starts_with(&expected), "after {after}: {result}");
+}
+
+#[tokio::test]
+async fn each_client_is_told_once_of_a_change_that_replaces_its_session() {
+    let Some((command, url)) = basket() else { return };
+    let _server = ServerProcess::start(&command, &[]).await;
+    let node = Node::start().await;
+    register(&node, &url).await;
+    let first = node.mcp("/mcp", Era::Legacy).await;
+    let second = node.mcp("/mcp", Era::Legacy).await;
+    let set_sharing = async |sharing| {
+        let set = ["server", "set", "shop", "--sharing", sharing];
+        node.cli(&set).await.ok();
+    };
+    let assert_both_told = async |after: &str| {
+        assert_told(&first, "a", "a", after).await;
+        assert_told(&second, "b", "a b", after).await;
+        assert_eq!(add_as(&first, "c").await, "a b c", "after {after}");
+        assert_eq!(add_as(&second, "d").await, "a b c d", "after {after}");
+    };
+    assert_eq!(add_as(&first, "x").await, "x");
+    set_sharing("per_principal").await;
+    assert_eq!(add_as(&second, "y").await, "x y", "that was the default");
+
+    for sharing in ["shared", "per_principal", "shared"] {
+        set_sharing(sharing).await;
+        assert_both_told(sharing).await;
+    }
+    set_sharing("per_session").await;
+    assert_told(&first, "a", "a", "per_session").await;
+    assert_told(&second, "b", "b", "per_session").await;
+    assert_eq!(add(&node, "n").await, "n", "a new client has lost nothing");
+    set_sharing("per_principal").await;
+    assert_both_told("per_principal").await;
+
+    node.cli(&["server", "restart", "shop"]).await.ok();
+    assert_both_told("a restart").await;
+    node.cli(&["server", "disable", "shop"]).await.ok();
+    node.cli(&["server", "enable", "shop"]).await.ok();
+    assert_both_told("a time without the server").await;
+
+    let file = node.scratch().join("renamed.toml");
+    for (old, new) in [("shop", "store"), ("store", "shop")] {
+        let setup = format!(
+            "[servers.{new}]\nurl = \"{url}\"\nsharing = \"per_principal\"\n[former.servers]\n{new} = \"{old}\"\n"
+        );
+        std::fs::write(&file, setup).unwrap();
+        node.cli(&["apply", file.to_str().unwrap()]).await.ok();
+        node.wait_online(new).await;
+    }
+    assert_both_told("a rename").await;
+}
+
+#[tokio::test]
+async fn a_shared_session_is_the_same_at_every_node_and_each_user_is_told_of_its_loss() {
+    let Some((command, url)) = basket() else { return };
+    let mut server = ServerProcess::start(&command, &[]).await;
+    let mut cluster = Cluster::start(3).await;
+    let first = &cluster.nodes[0];
+    first.cli(&["user", "add", "ada"]).await.ok();
+    let key = first.cli(&["key", "add", "laptop", "--user", "ada"]).await.ok();
+    let shared = ["server", "add", "shop", "--sharing", "shared", "--url", &url];
+    first.cli(&shared).await.ok();
+    let add_as_ada = async |node: &Node, item: &str| {
+        let client = mcp::connect(&node.url("/mcp"), Some(key.trim()), Era::Legacy).await;
+        add_as(&client, item).await
+    };
+    for node in &cluster.nodes {
+        node.wait_online("shop").await;
+    }
+    assert_eq!(add(&cluster.nodes[0], "a").await, "a");
+    assert_eq!(add_as_ada(&cluster.nodes[1], "b").await, "a b");
+    assert_eq!(add(&cluster.nodes[2], "c").await, "a b c");
+
+    let mut items = "a b c".to_owned();
+    for node in 0..3 {
+        cluster.nodes[node].stop(PATIENCE).await;
+        items += " d";
+        assert_eq!(add_as_ada(&cluster.nodes[(node + 1) % 3], "d").await, items);
+        cluster.nodes[node].start_again().await;
+        cluster.wait_stable().await;
+        items += " e";
+        assert_eq!(add(&cluster.nodes[node], "e").await, items);
+    }
+
+    server.kill().await;
+    let _server = ServerProcess::start(&command, &[]).await;
+    let of_admin = add(&cluster.nodes[0], "x").await;
+    assert!(of_admin.starts_with("x\nThe earlier session"), "{of_admin}");
+    let of_ada = add_as_ada(&cluster.nodes[1], "y").await;
+    assert!(of_ada.starts_with("x y\nThe earlier session"), "{of_ada}");
+    assert_eq!(add_as_ada(&cluster.nodes[2], "z").await, "x y z");
+    assert_eq!(add(&cluster.nodes[1], "w").await, "x y z w");
+}
+
+/// The reply to a modern client with forms that calls a tool through `troupe connect` with these arguments.
+async fn call_through_connect(arguments: &[String], tool: &str, item: &str) -> Value {
+    let meta = json!({
+        "io.modelcontextprotocol/protocolVersion": "2026-07-28",
+        "io.modelcontextprotocol/clientInfo": { "name": "bare", "version": "1" },
+        "io.modelcontextprotocol/clientCapabilities": { "elicitation": { "form": {} } },
+    });
+    let params = json!({ "name": tool, "arguments": { "item": item }, "_meta": meta });
+    let request = json!({ "jsonrpc": "2.0", "id": 1, "method": "tools/call", "params": params });
+    let mut connect = tokio::process::Command::new(binary::path());
+    connect.args(arguments).kill_on_drop(true);
+    let connect = connect.stdin(Stdio::piped()).stdout(Stdio::piped());
+    let mut child = connect.spawn().unwrap();
+    let mut input = child.stdin.take().unwrap();
+    input.write_all(format!("{request}\n").as_bytes()).await.unwrap();
+    drop(input);
+    serde_json::from_slice(&child.wait_with_output().await.unwrap().stdout).unwrap()
+}
+
+#[tokio::test]
+async fn the_entry_for_codex_is_legacy_at_urls_and_modern_at_commands() {
+    let Some((command, url)) = basket() else { return };
+    let Some(asking) = parts::python_server("asks_during_call.py") else {
+        return;
+    };
+    let _server = ServerProcess::start(&command, &[]).await;
+    let node = Node::start().await;
+    register(&node, &url).await;
+    node.add_server_with("desk", &["--stateless"], &asking).await;
+    let mut add = tokio::process::Command::new(binary::path());
+    add.args(["client", "add", "codex", "--data"]).arg(node.data());
+    let added = add.env_clear().env("HOME", node.scratch()).output();
+    assert!(added.await.unwrap().status.success());
+    let file = std::fs::read_to_string(node.scratch().join(".codex/config.toml")).unwrap();
+    let arguments = file.lines().find_map(|line| line.strip_prefix("args = "));
+    let arguments: Vec<String> = serde_json::from_str(arguments.unwrap()).unwrap();
+
+    call_through_connect(&arguments, "shop__add", "a").await;
+    let second = call_through_connect(&arguments, "shop__add", "b").await;
+    assert_eq!(second["result"]["content"][0]["text"], "a b", "{second}");
+
+    let refused = call_through_connect(&arguments, "desk__remove", "a").await;
+    let advice = "troupe server set desk --generation legacy";
+    assert!(refused.to_string().contains(advice), "{refused}");
+    node.cli(&["server", "set", "desk", "--generation", "legacy"])
+        .await
+        .ok();
+    let asked = call_through_connect(&arguments, "desk__remove", "a").await;
+    assert_eq!(asked["result"]["resultType"], "input_required", "{asked}");
+}
+
+#[tokio::test]
+async fn a_chosen_generation_that_the_server_lacks_is_named() {
+    let Some(command) = parts::fastmcp(3, "day/cart.py") else {
+        return;
+    };
+    let address = lasting_address();
+    let mut server = tokio::process::Command::new(&command[0]);
+    let server = server.args(&command[1..]).env("PORT", address.port().to_string());
+    let _server = server.kill_on_drop(true).spawn().unwrap();
+    eventually("the server", PATIENCE, async || {
+        tokio::net::TcpStream::connect(address).await.ok()
+    })
+    .await;
+    let node = Node::start().await;
+    register(&node, &format!("http://{address}/mcp")).await;
+    let set = ["server", "set", "shop", "--generation", "modern"];
+    let notes = node.cli(&set).await.stderr;
+    let warning = "--generation modern has no effect";
+    assert!(notes.contains(warning), "{notes}");
+    let warns = async || node.cli(&["status"]).await.ok().contains(warning);
+    eventually("the warning", PATIENCE, async || warns().await.then_some(())).await;
+    node.cli(&["server", "set", "shop", "--generation", "auto"])
+        .await
+        .ok();
+    assert!(!warns().await);
 }

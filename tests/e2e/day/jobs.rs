@@ -137,13 +137,13 @@ pub async fn fill_the_carts(day: &mut Day) {
             .await;
     }
     // FastMCP 4 has a session, and so a lasting cart, only for a client of the older generation.
-    if day.client == Client::Codex {
-        // Codex uses that generation for URLs, but the newer one for commands such as `troupe connect`. The manual has this remedy.
-        set_generation(day, "cart4", "legacy").await;
-    }
-    for item in ["pen", "ink"] {
-        day.both("cart4", "add", json!({ "item": item }), item).await;
-    }
+    let expected = match day.client {
+        Client::ClaudeCode => "cart: ink",
+        Client::Codex | Client::GeminiCli => "cart: pen, ink",
+    };
+    day.both("cart4", "add", json!({ "item": "pen" }), "cart: pen")
+        .await;
+    day.both("cart4", "add", json!({ "item": "ink" }), expected).await;
 }
 
 pub async fn answer_questions(day: &mut Day) {

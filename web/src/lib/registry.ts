@@ -2,7 +2,7 @@
 import { here } from "./address";
 import { type CallOptions, del, get, patch, path, post, put } from "./api";
 import type { McpResource, Prompt, Tool } from "./mcp";
-import type { CallToolResponse, Era, HealthHistory, ImportReport, LogLine, ServerLoginStarted, ServerLoginState, NewServer, Page, ServerDetail, SecretInfo, ServerMove, ServerPatch, ServerPlacement, ServerSummary, Sharing, StartProgress, StartStep, TestReport } from "./types";
+import type { CallToolResponse, Era, HealthHistory, ImportReport, LogLine, McpGeneration, ServerLoginStarted, ServerLoginState, NewServer, Page, ServerDetail, SecretInfo, ServerMove, ServerPatch, ServerPlacement, ServerSummary, Sharing, StartProgress, StartStep, TestReport } from "./types";
 
 export type ServerListQuery = { search?: string; status?: string; sort?: string; limit?: number; cursor?: string };
 
@@ -38,6 +38,13 @@ export const SHARING: Record<Sharing, string> = {
   shared: "Shared by everyone",
   per_principal: "One per caller",
   per_session: "One per session",
+};
+
+/** Descriptions of the generation of MCP in which a server is called. */
+export const GENERATIONS: Record<McpGeneration, string> = {
+  auto: "Automatic",
+  legacy: "Legacy (up to 2025-11-25)",
+  modern: "Modern (2026-07-28)",
 };
 
 /** The sharing that someone has chosen for a server; empty for the default. */

@@ -89,6 +89,7 @@ export type { ListedLimit } from "./wire/ListedLimit";
 export type { LiveEvent } from "./wire/LiveEvent";
 export type { LocalModelServer } from "./wire/LocalModelServer";
 export type { LoginOptions } from "./wire/LoginOptions";
+export type { McpGeneration } from "./wire/McpGeneration";
 export type { LogLine } from "./wire/LogLine";
 export type { ManagedObject } from "./wire/ManagedObject";
 export type { Me } from "./wire/Me";

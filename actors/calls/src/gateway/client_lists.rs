@@ -44,7 +44,10 @@ impl Gateway {
         client: &ListClient,
         deadline: Deadline,
     ) -> Option<Arc<Vec<Descriptor>>> {
-        if client.profile.is_none() || upstream.era() == Era::Modern {
+        if upstream.era() == Era::Modern {
+            return None;
+        }
+        if client.profile.is_none() && !self.parts.upstreams.has_session_of_all(upstream.name()) {
             return None;
         }
         let server = upstream.name().clone();
@@ -60,6 +63,9 @@ impl Gateway {
         let is_process = matches!(operation.transport, Some(Transport::Stdio { .. }));
         // The process that answers the calls of these clients may have added tools since its start.
         let has_dedicated = self.parts.upstreams.has_dedicated(upstream, &on_behalf_of);
+        if client.profile.is_none() && !has_dedicated {
+            return None;
+        }
         let is_shared = operation.sharing.is_shared() && operation.accounts.are_shared();
         if is_process
             && !has_dedicated

@@ -58,7 +58,7 @@ use tokio::sync::mpsc;
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 use troupe_connections::upstream::{
-    CallOptions, CallTimeout, Envelope, ParamHeaders, Params, UpstreamHandle, UpstreamsHandle,
+    CallOptions, CallTimeout, Envelope, OnBehalfOf, ParamHeaders, Params, UpstreamHandle, UpstreamsHandle,
 };
 use troupe_outbound::UpstreamError;
 use troupe_policy::{CallContext, early};
@@ -111,6 +111,8 @@ impl Default for GatewayLimits {
 #[derive(Debug, Clone)]
 pub struct Client {
     pub era: Era,
+    /// The era in which it would call a server with a URL directly.
+    pub url_era: Era,
     /// In whose name it asks.
     pub principal: Arc<Principal>,
     /// What it can do for servers.
@@ -140,6 +142,16 @@ pub struct ClientRequest {
 impl ClientRequest {
     pub fn envelope(&self) -> Envelope<'_> {
         Envelope::of(self.params.as_ref())
+    }
+
+    /// Whether the client's list of tools declares Troupe's notice in closed output schemas. A server's own list does not. A modern
+    /// client's list expires within a minute, but a session may have its list from an earlier release.
+    fn is_notice_declared(&self) -> bool {
+        match (&self.endpoint, &self.session) {
+            (Endpoint::Server(_), _) => false,
+            (_, Some(session)) => session.is_notice_declared,
+            (_, None) => self.client.era == Era::Modern,
+        }
     }
 }
 
@@ -391,14 +403,23 @@ impl Gateway {
         request: &ClientRequest,
     ) -> Result<UpstreamHandle, Refusal> {
         let (upstreams, source) = (&self.parts.upstreams, source_of(&request.endpoint));
-        let (principal, params) = (&request.client.principal, request.params.as_deref());
-        let mut call = CallContext::new(&source, principal, server, &request.method, params);
+        let principal = &request.client.principal;
+        let mut call = CallContext::with_envelope(&source, principal, server, &request.method, request.envelope());
         // Callers without access do not start the server, and do not learn its state.
         upstreams.gate().check_server(&call)?;
         call.began = Some(Instant::now());
         let upstream = self.connect_as_caller(&call, request).await?;
         let Some(session) = &request.session else {
-            return Ok(upstream);
+            let client = &request.client;
+            if client.url_era == client.era || !self.has_url(server) {
+                return Ok(upstream);
+            }
+            let on_behalf_of = OnBehalfOf {
+                profile: exchange::profile_of(client, None, false),
+                ..OnBehalfOf::principal(principal)
+            };
+            let older = pin!(upstreams.in_older_era(upstream, &on_behalf_of, self.deadline(server)));
+            return Ok(upstreams.connecting(&call, older).await?);
         };
         let is_about_task = request.method.starts_with("tasks/")
             || (request.method == method::TOOLS_CALL && request.envelope().task.is_some());
@@ -414,6 +435,12 @@ impl Gateway {
         }
         let older = pin!(upstreams.in_older_era(upstream, &on_behalf_of, self.deadline(server)));
         Ok(upstreams.connecting(&call, older).await?)
+    }
+
+    pub(super) fn has_url(&self, server: &ServerName) -> bool {
+        let registered = self.parts.registry.load();
+        let entry = registered.entry(server.as_str());
+        entry.is_some_and(|entry| !entry.operation.is_process())
     }
 
     /// Until when a server must be ready, and must have answered what Troupe itself asks on the way.

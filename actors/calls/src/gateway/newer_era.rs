@@ -3,14 +3,17 @@
 //! A tool written for 2026-07-28 alone returns its questions as a result, and expects to be called again with the answers.
 //! SDKs refuse such a result in the older era. The error then names the option that chooses the era. A command of release 0.4
 //! or earlier restarts in the newer era instead and gets the request again, if that was its first call.
+//!
+//! The opposite case gets advice, too: a command that follows its client's era cannot ask a modern client during a call.
 
 use std::time::Duration;
 
 use tokio::time::Instant;
 use troupe_connections::upstream::UpstreamHandle;
-use troupe_protocol::jsonrpc::edit::json_string;
+use troupe_policy::guards::with_notice;
+use troupe_protocol::jsonrpc::edit::{self, json_string};
 use troupe_protocol::jsonrpc::{ErrorObject, RawReply};
-use troupe_protocol::mcp::{Era, ProtocolVersion};
+use troupe_protocol::mcp::{self, Era, ProtocolVersion, method};
 use troupe_protocol::server::ServerName;
 use troupe_runtime::boxed;
 
@@ -21,6 +24,8 @@ use super::{ClientRequest, Gateway};
 
 /// The whole error of the official Python SDK for a result that its era lacks. Other SDKs name the revision.
 const INVALID_RESULT: &str = "Handler returned an invalid result";
+/// A longer reply is not searched for an SDK's refusal to ask.
+const REFUSAL_BYTES_MAX: usize = 1_024;
 
 impl Gateway {
     /// As [`Self::exchange`], in the newer era if the request needs it. Also returns the era of the reply.
@@ -35,7 +40,18 @@ impl Gateway {
         let (era, upstreams) = (upstream.era(), &self.parts.upstreams);
         let may_need_newer = may_want_input(&request.method) && upstreams.is_shared_older_process(&upstream);
         let repeatable = may_need_newer.then(|| (request.clone(), upstream.clone()));
+        let may_need_older = request.client.era == Era::Modern
+            && may_want_input(&request.method)
+            && upstreams.is_newer_by_default(&upstream);
         let reply = self.exchange(server, upstream, request, timeout, began).await?;
+        if may_need_older && is_refusal_to_ask(&reply) && !self.has_url(server) {
+            let advice = format!(
+                "In revision {}, a tool cannot ask during a call. To allow that, run `troupe server set {server} \
+                 --generation legacy`.",
+                ProtocolVersion::LATEST_MODERN,
+            );
+            return Ok((era, with_notice(reply, advice)));
+        }
         let (Some((request, older)), RawReply::Error(error)) = (repeatable, &reply) else {
             return Ok((era, reply));
         };
@@ -56,6 +72,35 @@ impl Gateway {
         let explained = with_member(Some(error), "message", json_string(&message));
         Ok((era, explained.map_or(reply, RawReply::Error)))
     }
+}
+
+/// Whether a call has failed because its server wanted to send a request to the client. No error code says so; SDKs name the request,
+/// or its capability and the revision.
+fn is_refusal_to_ask(reply: &RawReply) -> bool {
+    let (RawReply::Result(raw) | RawReply::Error(raw)) = reply;
+    if raw.get().len() > REFUSAL_BYTES_MAX {
+        return false;
+    }
+    let text = match reply {
+        RawReply::Error(error) => match ErrorObject::read(error) {
+            Some(error) if !mcp::code::is_modern(error.code) => error.message,
+            _ => return false,
+        },
+        RawReply::Result(result) => match edit::find(result, ["isError", "content"]) {
+            [Some(is_error), Some(content)] if is_error.get() == "true" => content.get().to_owned(),
+            _ => return false,
+        },
+    };
+    let names_revision = text.contains(ProtocolVersion::LATEST_MODERN.as_str());
+    let requests = [
+        method::ELICITATION_CREATE,
+        method::SAMPLING_CREATE_MESSAGE,
+        method::ROOTS_LIST,
+    ];
+    requests.into_iter().any(|request| {
+        let capability = request.split('/').next().unwrap_or(request);
+        text.contains(request) || (names_revision && text.contains(capability))
+    })
 }
 
 /// Whether a server's error says that the request needs the newer era.

@@ -113,7 +113,7 @@ impl Gateway {
             for uri in subscriptions {
                 let on_behalf_of = session.on_behalf_of();
                 match gateway
-                    .watch_for(endpoint, Era::Legacy, &on_behalf_of, &uri)
+                    .watch_for(endpoint, Era::Legacy, Era::Legacy, &on_behalf_of, &uri)
                     .await
                 {
                     Ok(Ok(watch)) => session.watched_again(&uri, watch),
@@ -136,7 +136,8 @@ impl Gateway {
             profile: Profile::of(&client.capabilities),
             ..OnBehalfOf::principal(&client.principal)
         };
-        self.watch_for(endpoint, client.era, &on_behalf_of, uri).await
+        self.watch_for(endpoint, client.era, client.url_era, &on_behalf_of, uri)
+            .await
     }
 
     /// Has the server that is meant tell of the resource; or the error with which it refuses.
@@ -144,6 +145,7 @@ impl Gateway {
         &self,
         endpoint: &Endpoint,
         era: Era,
+        url_era: Era,
         on_behalf_of: &OnBehalfOf<'_>,
         uri: &str,
     ) -> Result<Result<Watch, Box<serde_json::value::RawValue>>, Refusal> {
@@ -165,6 +167,7 @@ impl Gateway {
         let deadline: Deadline = self.deadline(&server);
         let upstreams = &self.parts.upstreams;
         let mut upstream = upstreams.get(&server, deadline).await?;
+        let era = if self.has_url(&server) { url_era } else { era };
         if era == Era::Legacy {
             // A process sends updates for changes by its own calls, which are those of this client.
             let older = upstreams

@@ -188,6 +188,7 @@ impl Bed {
             Arc::new(NoSecrets),
             Default::default(),
             Arc::new(|| troupe_protocol::cluster::ClusterFormat::CURRENT),
+            troupe_protocol::id::NodeId::from_ulid(1_u128.into()),
         )
         .unwrap();
         let (upstreams, upstreams_child) = UpstreamsHandle::build(
@@ -262,6 +263,7 @@ impl Bed {
     async fn ask(&self, endpoint: Endpoint, era: Era, method: &str, params: Value) -> Answered {
         let client = Client {
             era,
+            url_era: era,
             principal: Principal::anonymous().into(),
             capabilities: ClientCapabilities::default(),
         };

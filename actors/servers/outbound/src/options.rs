@@ -14,12 +14,16 @@ pub struct ConnectOptions {
     /// Whether that process is told of roots, so that it shows whether it needs them.
     pub declares_roots: bool,
     pub era_policy: EraPolicy,
+    /// Who shares an MCP session at a URL. The restart after a change ends the sessions, so that changing it back revives none.
+    pub session_sharing: Option<Sharing>,
     /// Trusted certificates in PEM format.
     pub ca_certificate: Option<String>,
     /// The names of the client's headers that the server gets.
     pub pass_headers: Vec<String>,
     pub sandbox: Option<Sandbox>,
     pub kept_files: KeptFiles,
+    /// Whether a process that has just answered gets time to save before it is stopped.
+    pub may_save_late: bool,
     /// Time without calls after which a process stops.
     pub idle_stop: Option<Duration>,
 }
@@ -94,16 +98,32 @@ pub enum KeptFiles {
     },
 }
 
+fn session_sharing(operation: &Operation) -> Option<Sharing> {
+    if !matches!(
+        operation.transport,
+        Some(Transport::StreamableHttp { .. } | Transport::Sse { .. })
+    ) {
+        return None;
+    }
+    let is_default = operation.sharing.is_shared() && operation.sharing_chosen == Some(false);
+    if is_default || !operation.accounts.are_shared() {
+        return Some(Sharing::PerPrincipal);
+    }
+    Some(operation.sharing)
+}
+
 impl ConnectOptions {
     pub fn of(operation: &Operation) -> Self {
         Self {
             has_one_process: operation.has_one_process(),
             declares_roots: operation.has_one_process() && operation.sharing_chosen == Some(false),
             era_policy: EraPolicy::of(operation),
+            session_sharing: session_sharing(operation),
             ca_certificate: operation.ca_certificate.clone(),
             pass_headers: operation.pass_headers.clone(),
             sandbox: operation.sandbox.clone(),
             kept_files: KeptFiles::Nothing,
+            may_save_late: !operation.stateless,
             idle_stop: operation.idle_stop_ms.map(Duration::from_millis),
         }
     }

@@ -231,6 +231,7 @@ pub(super) fn client_request(
         endpoint: context.endpoint.clone(),
         client: Client {
             era: Era::Legacy,
+            url_era: Era::Legacy,
             principal: context.principal.clone(),
             capabilities: session.settled.client_capabilities.clone(),
         },

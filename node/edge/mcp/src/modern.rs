@@ -11,7 +11,7 @@ use troupe_calls::{
 use troupe_connections::upstream::Params;
 use troupe_edge::sse::frame;
 use troupe_protocol::jsonrpc::{Kind, Message, edit};
-use troupe_protocol::mcp::{ClientCapabilities, Era, ProtocolVersion, meta, method};
+use troupe_protocol::mcp::{ClientCapabilities, Era, ProtocolVersion, header, meta, method};
 use troupe_runtime::{boxed, trace};
 
 use crate::era::{self, Meta};
@@ -43,7 +43,9 @@ pub(super) async fn receive(
     match message.method() {
         // Boxed, like everything rare: otherwise every call would reserve memory for it.
         method::DISCOVER => boxed(|| discover(context, message)).await,
-        method::SUBSCRIPTIONS_LISTEN => boxed(|| listen(context, message, capabilities)).await,
+        method::SUBSCRIPTIONS_LISTEN => {
+            boxed(|| listen(context, message, capabilities, url_era(headers))).await
+        }
         _ => {
             let params = message.params.map(Params::from);
             let elsewhere = context.state.gateway.parked_at(params.as_ref());
@@ -54,6 +56,14 @@ pub(super) async fn receive(
             }
             Ok(call(context, message, params, meta, headers, capabilities).await)
         }
+    }
+}
+
+/// The era in which the client wants to reach servers with a URL.
+fn url_era(headers: &HeaderMap) -> Era {
+    match headers.get(header::URL_GENERATION) {
+        Some(value) if value == "legacy" => Era::Legacy,
+        _ => Era::Modern,
     }
 }
 
@@ -118,6 +128,7 @@ async fn call(
         endpoint: context.endpoint.clone(),
         client: Client {
             era: Era::Modern,
+            url_era: url_era(headers),
             principal: context.principal.clone(),
             capabilities,
         },
@@ -229,6 +240,7 @@ async fn listen(
     context: &Context<'_>,
     message: &Message<'_>,
     capabilities: ClientCapabilities,
+    url_era: Era,
 ) -> Result<Response, Fault> {
     context.check_takes_events()?;
     let wanted = SubscriptionFilter::read(message)?;
@@ -244,6 +256,7 @@ async fn listen(
     let notices = context.state.gateway.notices(&context.endpoint);
     let client = Client {
         era: Era::Modern,
+        url_era,
         principal: context.principal.clone(),
         capabilities,
     };

@@ -5,12 +5,12 @@
   import { isComplete, newGrpcForm, sourceOf } from "$lib/import/grpc";
   import { changeOf, type Pair, pairsOf } from "$lib/import/pairs";
   import { placementChange, placementFormOf } from "$lib/placement/form";
-  import { registry, SHARING, sharingOf } from "$lib/registry";
+  import { GENERATIONS, registry, SHARING, sharingOf } from "$lib/registry";
   import { processChange, processFormOf } from "$lib/sandbox";
   import { session } from "$lib/session.svelte";
   import { toasts } from "$lib/toasts.svelte";
   import { changeOfToolTimes, type ToolTime, toolTimesOf } from "$lib/tool-times";
-  import type { Accounts, ServerDetail, ServerPatch, Sharing } from "$lib/types";
+  import type { Accounts, McpGeneration, ServerDetail, ServerPatch, Sharing } from "$lib/types";
   import FormDialog from "../../components/FormDialog.svelte";
   import Loading from "../../components/Loading.svelte";
   import Managed from "../../components/Managed.svelte";
@@ -40,6 +40,7 @@
   let startTimeout = $state<number | null>(null);
   let callsMax = $state<number | null>(null);
   let sharing = $state<Sharing | "">("");
+  let generation = $state<McpGeneration>("auto");
   let accounts = $state<Accounts>("shared");
   let pairs = $state<Pair[]>([]);
   let credentials = $state<Pair[]>([]);
@@ -71,6 +72,7 @@
       owner = detail.owner;
       callsMax = detail.operation.calls_max ?? null;
       sharing = sharingOf(detail);
+      generation = detail.operation.generation ?? "auto";
       accounts = detail.operation.accounts ?? "shared";
       timeout = detail.operation.call_timeout_ms ?? null;
       startTimeout = detail.operation.start_timeout_ms ?? null;
@@ -115,6 +117,7 @@
       ...(owner.trim() !== "" && { owner: owner.trim() }),
       calls_max: callsMax ?? 0,
       ...(sharing !== "" && sharing !== sharingOf(server) && { sharing }),
+      ...(generation !== (server.operation.generation ?? "auto") && { generation }),
       ...(isAdmin && { accounts: isPersonal ? "personal" : accounts, ...connectionChange(server) }),
       call_timeout_ms: timeout ?? 0,
       start_timeout_ms: startTimeout ?? 0,
@@ -195,6 +198,12 @@
         <div>
           <label class="label" for="{id}-sharing">{transport?.type === "stdio" ? "Process sharing" : "Connection sharing"}</label>
           <select id="{id}-sharing" class="field" bind:value={sharing}>{#if server && sharingOf(server) === ""}<option value="">Default</option>{/if}{#each Object.entries(SHARING) as [value, text] (value)}<option {value}>{text}</option>{/each}</select>
+        </div>
+      {/if}
+      {#if isAdmin && transport && transport.type !== "openapi" && transport.type !== "grpc"}
+        <div>
+          <label class="label" for="{id}-generation">MCP generation</label>
+          <select id="{id}-generation" class="field" bind:value={generation}>{#each Object.entries(GENERATIONS) as [value, text] (value)}<option {value}>{text}</option>{/each}</select>
         </div>
       {/if}
     </div>

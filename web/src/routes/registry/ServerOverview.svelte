@@ -5,7 +5,7 @@
   import { now } from "$lib/clock.svelte";
   import { ago, count, duration, moment, percent } from "$lib/format";
   import { polled } from "$lib/polled.svelte";
-  import { descriptionOf, isBuiltIn, protocolOf, registry, SHARING } from "$lib/registry";
+  import { descriptionOf, GENERATIONS, isBuiltIn, protocolOf, registry, SHARING } from "$lib/registry";
   import { session } from "$lib/session.svelte";
   import type { ServerDetail } from "$lib/types";
   import { virtualServers } from "$lib/virtual/api";
@@ -45,6 +45,7 @@
       ["Call timeout", server.operation.call_timeout_ms === undefined ? "default" : duration(server.operation.call_timeout_ms)],
       ["Start timeout", server.operation.start_timeout_ms === undefined ? null : duration(server.operation.start_timeout_ms)],
       [transport?.type === "stdio" ? "Process sharing" : "Connection sharing", server.operation.sharing ? SHARING[server.operation.sharing] : server.sharing_note],
+      ["MCP generation", server.operation.generation && server.operation.generation !== "auto" && GENERATIONS[server.operation.generation]],
       ["Stops when idle for", server.operation.idle_stop_ms && duration(server.operation.idle_stop_ms)],
       ["Runs only on", server.operation.on],
       ["Stateless", server.operation.stateless && "yes"],

@@ -287,6 +287,7 @@ mod tests {
             endpoint: Endpoint::Aggregate,
             client: Client {
                 era,
+                url_era: era,
                 principal: Principal::anonymous().into(),
                 capabilities: ClientCapabilities::new(
                     mapping::raw(r#"{"extensions":{"io.modelcontextprotocol/tasks":{}}}"#).unwrap(),

@@ -9,6 +9,7 @@ async fn result_for(bed: &Bed, client: ClientFit, method: &str, params: Value) -
         endpoint: Endpoint::Aggregate,
         client: Client {
             era: Era::Legacy,
+            url_era: Era::Legacy,
             principal: Arc::new(Principal {
                 client,
                 ..Principal::anonymous()

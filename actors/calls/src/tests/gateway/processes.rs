@@ -91,6 +91,7 @@ fn call_of(tool: &str, principal: Principal) -> ClientRequest {
         endpoint: Endpoint::Aggregate,
         client: Client {
             era: Era::Legacy,
+            url_era: Era::Legacy,
             principal: principal.into(),
             capabilities: ClientCapabilities::default(),
         },

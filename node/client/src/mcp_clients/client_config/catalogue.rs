@@ -121,6 +121,12 @@ impl McpClient {
         }
     }
 
+    /// Whether the client uses the legacy generation of MCP for URLs, but 2026-07-28 for commands, and so for `troupe connect`.
+    /// Codex probes only local commands with `server/discover` (`protocol_mode.rs` of its crate `rmcp-client`).
+    pub fn has_legacy_urls(self) -> bool {
+        self == Self::Codex
+    }
+
     /// The person's own configuration file.
     pub fn file(self, folders: &Folders) -> PathBuf {
         match self {

@@ -8,6 +8,7 @@ use troupe_protocol::access::KeyId;
 
 use super::{catalogue::EntryStyle, document::Document};
 use crate::mcp_clients::client_key;
+use crate::mcp_clients::connect::LEGACY_URLS_FLAG;
 
 /// Names under which the program is installed.
 const PROGRAM_NAMES: [&str; 2] = ["troupe", "troupe-mcp"];
@@ -52,8 +53,12 @@ impl ConnectCommand {
 
     /// Takes the key of an existing entry with the same arguments. The key of another entry may be for another node.
     pub fn keep_key(&mut self, entry: &Value, style: EntryStyle) {
-        let arguments: Vec<&str> = self.arguments.iter().map(String::as_str).collect();
-        if words(entry).ends_with(&arguments) {
+        let mut arguments: Vec<&str> = self.arguments.iter().map(String::as_str).collect();
+        let mut existing = words(entry);
+        // Entries of release 0.4 lack this flag.
+        arguments.retain(|word| *word != LEGACY_URLS_FLAG);
+        existing.retain(|word| *word != LEGACY_URLS_FLAG);
+        if existing.ends_with(&arguments) {
             self.key = entry[style.variables()][KEY_VARIABLE].as_str().map(str::to_owned);
         }
     }

@@ -34,6 +34,7 @@ use self::{
     installed::is_installed,
 };
 use super::client_key;
+use super::connect::LEGACY_URLS_FLAG;
 use crate::Target;
 use crate::client::Client;
 use crate::error::CliError;
@@ -169,6 +170,9 @@ async fn add(target: &Target, args: &AddArgs, output: Output) -> Result<ExitCode
     let profile = args.client.profile();
     let name = entry_name(args)?;
     let mut command = command::connect_command(target, args.server.as_deref())?;
+    if args.client.has_legacy_urls() {
+        command.arguments.push(LEGACY_URLS_FLAG.to_owned());
+    }
     if command.key.is_some() && args.edit.project {
         return Err(CliError::Usage(format!(
             "the configuration file of a project is shared and must not contain an API key; set {KEY_VARIABLE} in the \

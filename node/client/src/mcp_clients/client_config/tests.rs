@@ -272,6 +272,15 @@ fn each_client_has_its_format() {
 }
 
 #[test]
+fn an_entry_keeps_its_key_when_it_gets_the_flag_for_urls() {
+    let entry = json!({ "command": "troupe", "args": ["connect"], "env": { KEY_VARIABLE: "secret" } });
+    let mut command = command();
+    command.arguments.push(LEGACY_URLS_FLAG.to_owned());
+    command.keep_key(&entry, EntryStyle::Plain);
+    assert_eq!(command.key.as_deref(), Some("secret"));
+}
+
+#[test]
 fn a_variable_moves_the_file() {
     let folders = Folders::new(System::Linux, PathBuf::from("/home/ada"), |name| {
         Some(Path::new("/elsewhere").join(name))

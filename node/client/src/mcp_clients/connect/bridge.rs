@@ -62,6 +62,7 @@ enum DeliveryError {
 pub struct Bridge {
     target: Target,
     server: Option<String>,
+    has_legacy_urls: bool,
     way: Mutex<Option<Arc<NodeEndpoint>>>,
     /// Number of nodes that did not answer; selects the next one.
     turn: AtomicUsize,
@@ -77,7 +78,12 @@ pub struct Bridge {
 impl Bridge {
     /// # Errors
     /// When this machine cannot make HTTP requests.
-    pub fn new(target: Target, server: Option<String>, out: mpsc::Sender<Vec<u8>>) -> Result<Self, CliError> {
+    pub fn new(
+        target: Target,
+        server: Option<String>,
+        has_legacy_urls: bool,
+        out: mpsc::Sender<Vec<u8>>,
+    ) -> Result<Self, CliError> {
         // No timeout for responses: the node limits calls and streams.
         let http = reqwest::Client::builder()
             .no_gzip()
@@ -88,6 +94,7 @@ impl Bridge {
         Ok(Self {
             target,
             server,
+            has_legacy_urls,
             way: Mutex::default(),
             turn: AtomicUsize::new(0),
             sessions: Sessions::default(),
@@ -255,11 +262,14 @@ impl Bridge {
 
     async fn try_post(&self, line: &Line, session: Option<&Session>) -> Result<Response, DeliveryError> {
         let way = self.way()?;
-        let request = self
+        let mut request = self
             .request(Method::POST, &way)
             .header(CONTENT_TYPE, "application/json")
             .headers(line.headers())
             .body(line.text.clone());
+        if self.has_legacy_urls {
+            request = request.header(header::URL_GENERATION, "legacy");
+        }
         let request = match session {
             Some(session) => in_session(request, session),
             None => request,

@@ -29,6 +29,7 @@ use super::client_key;
 use crate::Target;
 use crate::error::CliError;
 
+pub const LEGACY_URLS_FLAG: &str = "--legacy-urls";
 /// Maximum number of lines that wait to be written.
 const LINES_MAX: usize = 256;
 /// Time for running requests to finish after the client has closed its end.
@@ -41,6 +42,10 @@ pub struct ConnectArgs {
     /// Use the key with this ID, which `troupe client add` has saved in the data folder.
     #[arg(long, value_name = "ID")]
     client_key: Option<KeyId>,
+    /// Call servers with a URL in the legacy generation of MCP, if they have both. For a client that does so itself, but
+    /// uses 2026-07-28 for commands such as this one. `troupe client add` sets it for Codex.
+    #[arg(long)]
+    legacy_urls: bool,
 }
 
 /// Runs until the client closes its end.
@@ -50,7 +55,7 @@ pub async fn run(target: &Target, args: ConnectArgs) -> Result<ExitCode, CliErro
         Some(id) => client_key::with_key(target, id)?,
         None => target.clone(),
     };
-    let bridge = Arc::new(Bridge::new(target, args.server, out)?);
+    let bridge = Arc::new(Bridge::new(target, args.server, args.legacy_urls, out)?);
     let mut writing = JoinSet::new();
     writing.spawn(write_lines(lines));
     tokio::select! {

@@ -51,6 +51,9 @@ pub async fn show_server(
         let timeout = Duration::from_millis(wait.wait_ms);
         let report = wait_for_new_server(client, name, timeout, output).await;
         detail = client.get(&["servers", name], &[]).await?;
+        if let Ok(report) = &report {
+            note_missing_generation(name, &detail, report, output);
+        }
         if let Ok(report) = report
             && report["status"] != "testing"
             && detail["status"] == "testing"
@@ -69,6 +72,19 @@ pub async fn show_server(
         true => ExitCode::FAILURE,
         false => ExitCode::SUCCESS,
     })
+}
+
+/// Says so if a server has answered its health check in another generation of MCP than the chosen one.
+fn note_missing_generation(name: &str, detail: &Value, report: &Value, output: Output) {
+    if let Some(chosen @ ("legacy" | "modern")) = detail["operation"]["generation"].as_str()
+        && let Some(used) = report["era"].as_str()
+        && report["status"] == "online"
+        && used != chosen
+    {
+        output.note(&format!(
+            "note: --generation {chosen} has no effect, because {name} answers only in the {used} generation of MCP"
+        ));
+    }
 }
 
 /// Waits for servers that start side by side, and names those that are not online.

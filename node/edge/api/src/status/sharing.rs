@@ -2,7 +2,8 @@
 
 use troupe_outbound::EraPolicy;
 use troupe_protocol::api::{Severity, Warning};
-use troupe_protocol::server::{Operation, ServerName};
+use troupe_protocol::server::{Audience, Operation, ServerName};
+use troupe_protocol::upstream::UpstreamState;
 
 use crate::state::ApiState;
 use troupe_protocol::mcp::Era;
@@ -21,7 +22,7 @@ const HAS_TASKS: &str = "all users share the process, which uses the legacy gene
                          For these, set --generation modern; if it keeps no state, --stateless";
 const NO_ROOTS: &str = "the process asks for the client's roots, but gets none: all clients and users share it. To pass the \
                         roots of clients with sessions, set --sharing per_session; to keep one process, --sharing shared";
-const ONE_SESSION: &str = "all users share one session for each node, and what the server keeps in it. For a session per user, set \
+const ONE_SESSION: &str = "all users share one session, and what the server keeps in it. For a session per user, set \
                            --sharing per_principal; to keep one session, --sharing shared";
 const OWN_SESSIONS: &str = "each user gets a separate session. To share one session, set --sharing shared";
 
@@ -61,6 +62,17 @@ fn needs_modern(state: &ApiState, name: &ServerName, operation: &Operation) -> b
         .is_some_and(|info| info.process.needs_modern_era)
 }
 
+/// The generation that someone has chosen, if the server is connected in the other one.
+fn missing_generation(state: &ApiState, name: &ServerName, operation: &Operation) -> Option<Era> {
+    let EraPolicy::Chosen(chosen) = EraPolicy::of(operation) else {
+        return None;
+    };
+    let is_missing = operation.generation.is_some()
+        && state.upstreams.state(name, Audience::Others) == UpstreamState::Ready
+        && state.upstreams.info(name).is_some_and(|info| info.era != chosen);
+    is_missing.then_some(chosen)
+}
+
 /// The notes that call for a choice.
 pub(crate) fn advice(state: &ApiState) -> Vec<Warning> {
     let mut advice = Vec::new();
@@ -76,6 +88,13 @@ pub(crate) fn advice(state: &ApiState) -> Vec<Warning> {
         }
         if needs_modern(state, &entry.name, &entry.operation) {
             advice.push(warning("generation_not_chosen", NEEDS_MODERN));
+        }
+        if let Some(chosen) = missing_generation(state, &entry.name, &entry.operation) {
+            let text = format!(
+                "--generation {chosen} has no effect, because the server lacks that generation of MCP. Update the server, or \
+                 set --generation auto"
+            );
+            advice.push(warning("generation_not_offered", &text));
         }
     }
     advice.truncate(ADVISED_MAX);

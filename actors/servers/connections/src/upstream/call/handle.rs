@@ -44,7 +44,7 @@ mod server;
 mod trials;
 
 pub(super) use instructions::StoredInstructions;
-pub use placement::Frozen;
+pub use placement::HomeProcesses;
 pub(in crate::upstream) use server::Target;
 pub use server::{OwnProblem, UpstreamHandle};
 pub use trials::Trial;
@@ -355,8 +355,13 @@ impl UpstreamsHandle {
         ConnectionKey {
             profile,
             identity,
-            is_legacy: is_beside_modern || !profile.is_none(),
+            is_legacy: is_beside_modern || !profile.is_none() || pool.has_session_of_all(name),
         }
+    }
+
+    /// Whether all callers share one session at the server, beside the one in which each node reads the common lists.
+    pub fn has_session_of_all(&self, name: &ServerName) -> bool {
+        self.connection_pool.has_session_of_all(name)
     }
 
     /// Whether the server has issued a session ID on one of this node's connections.
@@ -462,6 +467,15 @@ impl UpstreamsHandle {
     /// connected to it may have more.
     pub fn log(&self, name: &ServerName) -> Vec<LogLine> {
         self.connection_pool.logs.lines(name)
+    }
+
+    /// For how long this node has suspended a server's shared process, since that process started.
+    pub(crate) fn suspended_for(&self, name: &ServerName) -> Duration {
+        let pooled_server = self.connection_pool.pooled_server(name);
+        match pooled_server.and_then(|pooled_server| pooled_server.connection()) {
+            Some(connection) => connection.connection_context.suspensions.lock().total(),
+            None => Duration::ZERO,
+        }
     }
 
     /// Adds a line to a server's log on this node.

@@ -10,7 +10,7 @@ use troupe_outbound::{EraPolicy, UpstreamError};
 use troupe_protocol::mcp::{Era, Profile};
 use troupe_runtime::{Deadline, boxed};
 
-use super::connection_key::{ConnectionKey, OnBehalfOf};
+use super::connection_key::OnBehalfOf;
 use super::handle::{Target, UpstreamHandle, UpstreamsHandle};
 use super::pooled_server::PooledServer;
 use crate::upstream::placed::PlacedServer;
@@ -83,7 +83,7 @@ impl UpstreamsHandle {
     ) -> Result<bool, UpstreamError> {
         let pool = &self.connection_pool;
         let older = pool
-            .server_for(&shared.name, &ConnectionKey::SHARED_LEGACY, deadline)
+            .server_for(&shared.name, &pool.legacy_probe_key(&shared.name), deadline)
             .await?;
         let connection = older.ready(deadline).await?;
         let has_older_era = connection.info.era == Era::Legacy;
@@ -105,8 +105,15 @@ impl UpstreamsHandle {
             && self.connection_pool.servers.has_one_process(upstream.name())
     }
 
-    /// Reports that a call of that process needs the newer era. Returns the process after a restart in that era; `None` if a
-    /// restart could lose state, or the server lacks that era.
+    /// Whether the handle is that of a placed server in the newer era, and nobody has chosen that era.
+    pub fn is_newer_by_default(&self, upstream: &UpstreamHandle) -> bool {
+        matches!(&upstream.target, Target::Placed(_))
+            && upstream.era() == Era::Modern
+            && self.connection_pool.servers.era_policy(upstream.name()) == EraPolicy::OfClient
+    }
+
+    /// Reports that a call of the shared older process needs the newer era. Returns the process after a restart in that era; `None`
+    /// if a restart could lose state, or the server lacks that era.
     pub async fn in_newer_era(
         &self,
         upstream: &UpstreamHandle,

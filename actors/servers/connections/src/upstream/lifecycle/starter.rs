@@ -377,12 +377,15 @@ impl Starter {
     fn end_idle(&self, ctx: &Context<Self>) {
         let dedicated = self.connection_pool.dedicated.load_full();
         let (idle_max, open_sessions) = (self.idle_max(), self.connection_pool.open_sessions());
-        let is_unused =
-            |server: &&Arc<PooledServer>| !server.is_used_by(&open_sessions) && server.idle_for() > idle_max;
+        // The session of all callers lasts as long as the shared connection does.
+        let is_unused = |server: &&Arc<PooledServer>| {
+            !server.is_used_by(&open_sessions) && server.idle_for() > idle_max && !server.has_session_of_all()
+        };
         for pooled_server in dedicated.values().filter(is_unused) {
             pooled_server.session.finish_if_clients_are_gone();
             self.stop_dedicated(pooled_server, ctx);
         }
+        self.release_sessions(ctx);
         // A shared process stays, but forgets the users whose sessions have ended.
         for pooled_server in self.connection_pool.shared.load().values() {
             pooled_server.is_used_by(&open_sessions);
@@ -500,7 +503,11 @@ impl Actor for Starter {
                     self.stop_dedicated(pooled_server, ctx);
                 }
             }
-            StarterMessage::ServerChanged(name) => self.follow(&name).await,
+            StarterMessage::ServerChanged(name) => {
+                // After a change of the sharing, a session may belong to another node.
+                self.release_sessions(ctx);
+                self.follow(&name).await;
+            }
             StarterMessage::ServersChanged => self.follow_all().await,
             StarterMessage::SecretsChanged(change) => self.follow_secrets(&change, ctx),
             StarterMessage::TakeOver => self.take_over(ctx).await,

@@ -1,14 +1,17 @@
 //! A person's MCP session at a server with a URL, in which the server may keep state, such as a cart or a browser.
 //!
 //! All nodes send the person's requests to one node, which has the connection. The session is stored with its first tool call, so
-//! the next connection resumes it: on another node after a move, or after an idle time. If a tool call ran in another session than
-//! the one before it, its result says so. A node without a majority connects by itself.
+//! the next connection resumes it: on another node after a move, or after an idle time. If a client's tool call ran in another session
+//! than its call before, the result says so. A node without a majority connects by itself. With the sharing `shared`, all of this holds
+//! for the session of all callers, which is not the one that each node has for health checks.
 //!
 //! # Layout
 //! - `route`: which node has the connection
 //! - `usage`: what a connection does with its session
+//! - `last_use`: whether a client's session was replaced
 //! - `store`: the replicated records
 
+mod last_use;
 mod route;
 mod store;
 mod usage;

@@ -20,6 +20,11 @@ pub(super) fn is_of_person(key: &ConnectionKey) -> bool {
     matches!(&key.identity, Identity::Principal(identity) if identity != FOR_LISTS)
 }
 
+/// Whether a connection is for everybody, but is not the one that Troupe itself uses on each node.
+pub(super) fn is_of_all_callers(key: &ConnectionKey) -> bool {
+    key.identity.is_shared() && !key.is_shared()
+}
+
 impl UpstreamConnectionPool {
     /// Whether the server issues session IDs in the legacy generation, as far as this node knows.
     pub(in crate::upstream) fn has_legacy_sessions(&self, name: &ServerName) -> bool {
@@ -38,14 +43,34 @@ impl UpstreamConnectionPool {
         self.cluster.holds_lease() && self.cluster.membership().format() >= ClusterFormat::V5
     }
 
-    /// Where the connection with this key belongs, if it has a person's session; `None` if this node connects by itself. A client's
+    /// Whether all callers share a placed session at this server.
+    pub(in crate::upstream) fn has_session_of_all(&self, name: &ServerName) -> bool {
+        self.has_legacy_sessions(name) && self.is_shared_by_all(name)
+    }
+
+    fn is_shared_by_all(&self, name: &ServerName) -> bool {
+        let sessions = self.settings.stored_sessions.as_ref();
+        sessions.is_some_and(|sessions| sessions.is_shared_by_all(name))
+    }
+
+    /// The key of the connection with which this node learns whether a modern server has the legacy generation. It must not resume
+    /// a session that is on another node.
+    pub(in crate::upstream) fn legacy_probe_key(&self, name: &ServerName) -> ConnectionKey {
+        let mut key = ConnectionKey::SHARED_LEGACY;
+        if self.is_shared_by_all(name) {
+            key.identity = Identity::Principal(FOR_LISTS.to_owned());
+        }
+        key
+    }
+
+    /// Where the connection with this key belongs, if it has a placed session; `None` if this node connects by itself. A client's
     /// own session is on one node already.
     pub(in crate::upstream) fn locate_session(
         &self,
         name: &ServerName,
         key: &ConnectionKey,
     ) -> Option<ActorLocation> {
-        let is_placed = is_of_person(key)
+        let is_placed = (is_of_person(key) || (is_of_all_callers(key) && self.is_shared_by_all(name)))
             && self.has_legacy_sessions(name)
             && (key.is_legacy || !self.is_modern(name))
             && !self.is_personal(name)
@@ -56,12 +81,12 @@ impl UpstreamConnectionPool {
     /// Whether these clients have called tools in a session that can be resumed.
     pub(in crate::upstream) fn has_stored_session(&self, name: &ServerName, key: &ConnectionKey) -> bool {
         let sessions = self.settings.stored_sessions.as_ref();
-        !key.identity.is_shared() && sessions.is_some_and(|sessions| sessions.contains(name, key))
+        !key.is_shared() && sessions.is_some_and(|sessions| sessions.contains(name, key))
     }
 }
 
 impl Target {
-    /// The connection with this key to a server that is not placed. It is on this node, unless it has a person's session.
+    /// The connection with this key to a server that is not placed. It is on this node, unless it has a placed session.
     pub(in crate::upstream) async fn open(
         pool: &OpaqueArc<UpstreamConnectionPool>,
         name: &ServerName,

@@ -1,4 +1,4 @@
-//! The sessions in which people have called tools. Replicated (tree `server_sessions`).
+//! The sessions in which people have called tools, and the last one of each of their clients. Replicated (tree `server_sessions`).
 
 use std::fmt;
 use std::sync::Arc;
@@ -7,13 +7,14 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 use troupe_cluster::ClusterHandle;
 use troupe_protocol::cluster::{ClusterFormat, FormatError};
-use troupe_protocol::server::ServerName;
+use troupe_protocol::server::{ServerName, Sharing};
 use troupe_protocol::upstream::UpstreamInfo;
 use troupe_runtime::Deadline;
 use troupe_secrets::vault::{VaultError, VaultHandle};
 use troupe_store::{RecordBatch, ReplicatedTree, Store, StoreError, WriteError};
 
-use crate::upstream::call::connection_key::{ConnectionKey, Identity};
+use super::last_use::LastUse;
+use crate::upstream::call::connection_key::{ConnectionKey, Identity, Owner};
 use crate::upstream::sources::ServerSource;
 
 /// How long an unused session is resumed. After that, the next call begins a new one without a notice.
@@ -23,6 +24,8 @@ const REMOVE_UNUSED_EVERY: Duration = Duration::from_secs(3_600);
 const WRITE_WITHIN: Duration = Duration::from_secs(2);
 /// Longer instructions are left out of a record; clients get those of the shared connection.
 const INSTRUCTIONS_BYTES_MAX: usize = 4 * 1024;
+/// Records of one person's clients at one server. The oldest makes room, and its client then counts as a new one.
+const USES_OF_PERSON_MAX: usize = 64;
 
 /// What a connection needs to continue a session.
 #[derive(Clone, Serialize, Deserialize)]
@@ -34,15 +37,16 @@ pub(in crate::upstream) struct ResumableSession {
     pub info: UpstreamInfo,
 }
 
-/// The record under `FOLDER/CONNECTION`. A server keeps the name of its folder when it is renamed.
+/// The record of a session under `FOLDER/CONNECTION`, or of a client's last use of one under `FOLDER/uses/PERSON/CLIENT+CONNECTION`.
+/// A server keeps the name of its folder when it is renamed.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 struct SessionRecord {
-    /// The identity of the person, for an erasure; empty for the session of one client.
+    /// The identity of the person, for an erasure; empty for the session of one client or of all callers.
     owner: String,
     /// Tells the server from others of its name.
     registered_at_ms: i64,
     stored_at_ms: i64,
-    /// The [`ResumableSession`] as JSON. Whoever knows its ID may be able to use it.
+    /// The [`ResumableSession`] or [`LastUse`] as JSON. Whoever knows a session's ID may be able to use it.
     sealed: String,
 }
 
@@ -115,6 +119,13 @@ impl StoredSessions {
         restarted_at.map_or(0, |at| at.unix_ms())
     }
 
+    /// Whether all callers share the server's session, and all nodes agree on that. Release 0.4 has one for each node.
+    pub(super) fn is_shared_by_all(&self, server: &ServerName) -> bool {
+        !self.servers.has_default_sharing(server)
+            && self.servers.sharing(server) == Sharing::Shared
+            && self.cluster.membership().format() >= ClusterFormat::V5
+    }
+
     pub(super) fn contains(&self, server: &ServerName, connection: &ConnectionKey) -> bool {
         self.tree
             .contains(&self.record_key(server, connection))
@@ -148,19 +159,70 @@ impl StoredSessions {
             .info
             .instructions
             .take_if(|text| text.len() > INSTRUCTIONS_BYTES_MAX);
-        let record = SessionRecord {
-            owner: match &connection.identity {
-                Identity::Principal(identity) => identity.clone(),
-                Identity::Everybody | Identity::Session(_) => String::new(),
-            },
-            registered_at_ms: self.registered_at_ms(server),
-            stored_at_ms: now_ms(),
-            sealed: self
-                .vault
-                .seal_text(&purpose(&key), &serde_json::to_string(&session)?)?,
+        let owner = match &connection.identity {
+            Identity::Principal(identity) => identity.as_str(),
+            Identity::Everybody | Identity::Session(_) => "",
         };
         let mut batch = RecordBatch::default();
-        self.tree.put_into(&mut batch, &key, &record)?;
+        self.put_into(&mut batch, server, &key, owner, &serde_json::to_string(&session)?)?;
+        self.write(batch).await
+    }
+
+    fn put_into(
+        &self,
+        batch: &mut RecordBatch,
+        server: &ServerName,
+        key: &str,
+        owner: &str,
+        clear: &str,
+    ) -> Result<(), SessionStoreError> {
+        let record = SessionRecord {
+            owner: owner.to_owned(),
+            registered_at_ms: self.registered_at_ms(server),
+            stored_at_ms: now_ms(),
+            sealed: self.vault.seal_text(&purpose(key), clear)?,
+        };
+        Ok(self.tree.put_into(batch, key, &record)?)
+    }
+
+    fn uses_prefix(&self, server: &ServerName, person: &str) -> String {
+        let person = Owner::Identity(person).digest();
+        format!("{}/uses/{person}/", self.servers.folder(server))
+    }
+
+    /// The last uses of a person's clients, the latest last. One that cannot be read counts as absent.
+    pub(super) fn last_uses(&self, server: &ServerName, person: &str) -> Vec<LastUse> {
+        let registered_at_ms = self.registered_at_ms(server);
+        let records = self.tree.scan_prefix(&self.uses_prefix(server, person));
+        let mut records: Vec<_> = records.flatten().collect();
+        records.retain(|(_, record)| record.registered_at_ms == registered_at_ms);
+        records.sort_by_key(|(_, record)| record.stored_at_ms);
+        let opened = records
+            .iter()
+            .flat_map(|(key, record)| self.vault.open_text(&purpose(key), &record.sealed));
+        opened.flat_map(|clear| serde_json::from_str(&clear)).collect()
+    }
+
+    /// Stores a client's use of a session, in place of its uses of the sessions that this one replaces.
+    pub(super) async fn put_use(
+        &self,
+        server: &ServerName,
+        person: &str,
+        used: &LastUse,
+    ) -> Result<(), SessionStoreError> {
+        let prefix = self.uses_prefix(server, person);
+        let key_of = |used: &LastUse| format!("{prefix}{:016x}{}", used.client, used.connection);
+        let key = key_of(used);
+        let mut earlier = self.last_uses(server, person);
+        earlier.retain(|earlier| key_of(earlier) != key);
+        let mut batch = RecordBatch::default();
+        for (age, earlier) in earlier.iter().rev().enumerate() {
+            let is_replaced = earlier.client == used.client && used.replaces(earlier);
+            if is_replaced || age + 1 >= USES_OF_PERSON_MAX {
+                self.tree.remove_into(&mut batch, &key_of(earlier));
+            }
+        }
+        self.put_into(&mut batch, server, &key, person, &serde_json::to_string(used)?)?;
         self.write(batch).await
     }
 

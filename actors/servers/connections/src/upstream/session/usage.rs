@@ -1,6 +1,9 @@
 //! What a connection does with its MCP session: resumes it, stores it, notices a new one, and leaves or ends it.
 
 use std::borrow::Cow;
+use std::collections::HashMap;
+use std::hash::{DefaultHasher, Hash, Hasher};
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
@@ -9,11 +12,13 @@ use secrecy::ExposeSecret;
 use sha2::{Digest, Sha256};
 use tokio::time::Instant;
 use troupe_policy::guards::with_notice;
+use troupe_protocol::access::Principal;
 use troupe_protocol::jsonrpc::RawReply;
 use troupe_protocol::upstream::UpstreamInfo;
 use troupe_runtime::boxed;
 
-use super::route::is_of_person;
+use super::last_use::LastUse;
+use super::route::{is_of_all_callers, is_of_person};
 use super::store::{ResumableSession, StoredSessions};
 use crate::upstream::call::calls::CallerId;
 use crate::upstream::call::pooled_server::PooledServer;
@@ -28,6 +33,8 @@ const NEW_SESSION_NOTICE: &str = "The earlier session at this server has ended, 
 const STORE_AGAIN_AFTER: Duration = Duration::from_secs(24 * 3_600);
 /// Pause after a failed attempt to store a session, because a call waits for each.
 const RETRY_AFTER: Duration = Duration::from_secs(10);
+/// Clients that a connection remembers. When there are more, it reads their records again.
+const CLIENTS_MAX: usize = 4_096;
 
 /// Why a stored session ends with its connection.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -47,9 +54,12 @@ enum ClientKind {
 }
 
 /// A tool call in a session.
-#[derive(Default)]
 pub(in crate::upstream) struct CallInSession {
-    client: ClientKind,
+    kind: ClientKind,
+    /// See [`LastUse`].
+    client: u64,
+    restarted_at_ms: i64,
+    principal: Option<Arc<Principal>>,
     /// From when on its caller has an early answer, and may never read the result.
     answered_early_at: Option<Instant>,
 }
@@ -74,7 +84,17 @@ struct UseState {
     store_at: Option<Instant>,
     /// Of the URL and the credentials with which the connection was opened.
     endpoint_digest: String,
+    /// The last request for a restart before the connection was opened.
+    restarted_at_ms: i64,
     end: Option<SessionEnd>,
+    /// Spares the calls of these clients the store.
+    clients: HashMap<u64, KnownClient>,
+}
+
+/// The last session of which a client knows.
+struct KnownClient {
+    session_id: Vec<u8>,
+    store_at: Instant,
 }
 
 impl SessionUse {
@@ -86,6 +106,18 @@ impl SessionUse {
         if self.legacy_has_sessions() != has_sessions {
             self.legacy_has_sessions.store(has_sessions, Ordering::Relaxed);
         }
+    }
+
+    fn remember(&self, client: u64, session_id: &[u8], store_after: Duration) {
+        let mut state = self.state.lock();
+        if state.clients.len() >= CLIENTS_MAX {
+            state.clients.clear();
+        }
+        let known = KnownClient {
+            session_id: session_id.to_vec(),
+            store_at: Instant::now() + store_after,
+        };
+        state.clients.insert(client, known);
     }
 
     /// Has the session end when the connection is closed.
@@ -111,17 +143,24 @@ impl PooledServer {
             .is_some_and(|info| info.process.has_session_id)
     }
 
-    /// Whether other nodes send a person's requests to this connection, although the server is not placed.
+    /// Whether other nodes send requests to this connection, although the server is not placed.
     pub(in crate::upstream) fn is_placed_session(&self) -> bool {
-        is_of_person(&self.connection_key) && self.has_session() && !self.is_personal
+        let is_of_person = is_of_person(&self.connection_key) && self.has_session() && !self.is_personal;
+        is_of_person || self.has_session_of_all()
     }
 
-    /// Troupe itself uses the sessions that all callers share, on each node, so they are not stored.
+    /// Whether the connection has the placed session that all callers share.
+    pub(in crate::upstream) fn has_session_of_all(&self) -> bool {
+        is_of_all_callers(&self.connection_key) && self.has_session() && self.stored_sessions().is_some()
+    }
+
+    /// `None` for the sessions that each node has for itself.
     fn stored_sessions(&self) -> Option<&StoredSessions> {
-        if self.connection_key.identity.is_shared() {
-            return None;
-        }
-        self.settings.stored_sessions.as_deref()
+        let sessions = self.settings.stored_sessions.as_deref()?;
+        let key = &self.connection_key;
+        let is_stored =
+            !key.identity.is_shared() || (is_of_all_callers(key) && sessions.is_shared_by_all(&self.name));
+        is_stored.then_some(sessions)
     }
 
     /// The stored session, if it was opened at this URL with these credentials, and no restart was requested since.
@@ -141,10 +180,12 @@ impl PooledServer {
                 .map_or(0, |bearer| bearer.lineage())
                 .to_be_bytes(),
         );
-        digest.update(sessions.restarted_at_ms(&self.name).to_be_bytes());
+        let restarted_at_ms = sessions.restarted_at_ms(&self.name);
+        digest.update(restarted_at_ms.to_be_bytes());
         let stored = sessions.get(&self.name, &self.connection_key);
         let mut state = self.session.state.lock();
         state.endpoint_digest = hex::encode(digest.finalize());
+        state.restarted_at_ms = restarted_at_ms;
         let stored = stored.unwrap_or_else(|error| {
             tracing::debug!(server = %self.name, %error, "cannot read the stored session at a server");
             // No session has this ID, so the next call reports the loss.
@@ -161,7 +202,16 @@ impl PooledServer {
         envelope: Envelope<'_>,
         options: &CallOptions,
     ) -> CallInSession {
-        let mut call = CallInSession::default();
+        // Clients without sessions that share a key differ only in their capabilities.
+        let mut client = DefaultHasher::new();
+        (options.caller().map(|caller| caller.0), options.client.as_str()).hash(&mut client);
+        let mut call = CallInSession {
+            kind: ClientKind::WithoutSession,
+            client: client.finish(),
+            restarted_at_ms: self.session.state.lock().restarted_at_ms,
+            principal: options.principal.clone(),
+            answered_early_at: None,
+        };
         let Some(sessions) = self.stored_sessions() else {
             return call;
         };
@@ -170,7 +220,7 @@ impl PooledServer {
                 .caller
                 .is_some_and(|caller| caller != CallerId::of_principal(principal))
         {
-            call.client = ClientKind::WithSession;
+            call.kind = ClientKind::WithSession;
         }
         let tool = || envelope.name().map(Cow::into_owned);
         let answer_within = sessions.servers.answer_within(&self.name, &tool);
@@ -178,7 +228,8 @@ impl PooledServer {
         call
     }
 
-    /// Stores the session of a tool call. Returns the reply, with a notice if the call before it ran in another session.
+    /// Stores the session of a tool call. Returns the reply, with a notice if the call before it ran in another session: that
+    /// over this connection, or that of its client.
     pub(in crate::upstream) async fn after_call_in_session(
         &self,
         call: CallInSession,
@@ -197,14 +248,20 @@ impl PooledServer {
                 stream_id.as_bytes()
             }
         };
-        let has_notice;
+        let is_read = call.answered_early_at.is_none_or(|at| Instant::now() < at);
+        let mut has_notice;
+        let is_known_to_client;
         let to_store;
         {
             let mut state = self.session.state.lock();
-            state.last_client = call.client;
+            state.last_client = call.kind;
             let is_replaced = state.last_id.as_ref().is_some_and(|last| last != id);
             has_notice = is_replaced || state.needs_notice;
-            state.needs_notice = has_notice && call.answered_early_at.is_some_and(|at| at <= Instant::now());
+            state.needs_notice = has_notice && !is_read;
+            is_known_to_client = state
+                .clients
+                .get(&call.client)
+                .is_some_and(|known| known.session_id == id && Instant::now() < known.store_at);
             if is_replaced || state.last_id.is_none() {
                 state.last_id = Some(id.to_vec());
                 state.is_stored = false;
@@ -228,10 +285,49 @@ impl PooledServer {
         if let Some(session) = to_store {
             boxed(|| self.store_session(session)).await;
         }
+        if !is_known_to_client {
+            has_notice |= boxed(|| self.note_use(&call, id, is_read)).await;
+        }
         if has_notice {
             return with_notice(reply, NEW_SESSION_NOTICE.to_owned());
         }
         reply
+    }
+
+    /// Records that a client has used the session with this ID. Returns whether it must be told that the session is new. If it may
+    /// not read that, nothing is recorded, so that its next result says so again.
+    async fn note_use(&self, call: &CallInSession, id: &[u8], is_read: bool) -> bool {
+        let used = LastUse {
+            client: call.client,
+            connection: self.connection_key.path_suffix(),
+            session_id: String::from_utf8_lossy(id).into_owned(),
+            restarted_at_ms: call.restarted_at_ms,
+        };
+        let person = call.principal.as_deref().map(Principal::identity);
+        let stored = self.stored_sessions().zip(person.as_deref());
+        let has_changed = {
+            let state = self.session.state.lock();
+            let known = state.clients.get(&call.client);
+            known.map(|known| known.session_id != id)
+        };
+        let has_notice = has_changed.unwrap_or_else(|| {
+            stored.is_some_and(|(sessions, person)| {
+                let earlier = sessions.last_uses(&self.name, person);
+                used.needs_notice(&self.connection_key.identity, &earlier)
+            })
+        });
+        if has_notice && !is_read {
+            return true;
+        }
+        // Before the write, which the client's other calls then do not repeat.
+        self.session.remember(call.client, id, STORE_AGAIN_AFTER);
+        if let Some((sessions, person)) = stored
+            && let Err(error) = sessions.put_use(&self.name, person, &used).await
+        {
+            tracing::debug!(server = %self.name, %error, "cannot store a client's use of a session");
+            self.session.remember(call.client, id, RETRY_AFTER);
+        }
+        has_notice
     }
 
     async fn store_session(&self, session: ResumableSession) {

@@ -134,6 +134,7 @@ async fn through_gateway(
         endpoint: Endpoint::Server(reachable(state, BUILTIN_SERVER).await?),
         client: Client {
             era: Era::Legacy,
+            url_era: Era::Legacy,
             principal: caller.principal.clone(),
             capabilities: Default::default(),
         },
