@@ -1,4 +1,4 @@
-//! Three real servers in sandboxes. Each keeps numbered notes in its private home.
+//! The servers of a run. All but one keep numbered notes: in the private home of a sandbox, or on the disk of their node.
 
 use std::collections::BTreeSet;
 use std::path::Path;
@@ -8,27 +8,72 @@ use troupe_tests::cluster::servers::{first_answer, try_call};
 use troupe_tests::parts::{self, CommandLine};
 use troupe_tests::{Api, Node};
 
+use super::notebook::{self, Notebook};
+
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Keeper {
     Memory,
     Sqlite,
     Files,
+    /// A SQLite database that stays open, with a write-ahead log.
+    Wal,
+    /// Saves 1.5 s after its answer.
+    Late,
+    /// Has no sandbox, and acknowledges notes without keeping them.
+    Fileless,
+    /// Has no sandbox. Its command names its file.
+    Named,
+    /// Has no sandbox. Only its writes, 1.5 s after its answers, show that it has a file.
+    Unnamed,
 }
 
 impl Keeper {
-    pub const ALL: [Self; 3] = [Self::Memory, Self::Sqlite, Self::Files];
+    pub const ALL: [Self; 8] = [
+        Self::Memory,
+        Self::Sqlite,
+        Self::Files,
+        Self::Wal,
+        Self::Late,
+        Self::Fileless,
+        Self::Named,
+        Self::Unnamed,
+    ];
+    /// Those whose files go with them.
+    pub const SANDBOXED: [Self; 5] = [Self::Memory, Self::Sqlite, Self::Files, Self::Wal, Self::Late];
+    /// Those that can leave their node.
+    pub const MOVABLE: [Self; 6] = [
+        Self::Memory,
+        Self::Sqlite,
+        Self::Files,
+        Self::Wal,
+        Self::Late,
+        Self::Fileless,
+    ];
+    pub const BOUND: [Self; 2] = [Self::Named, Self::Unnamed];
+    /// Those that get slow calls.
+    pub const SLOW: [Self; 2] = [Self::Wal, Self::Late];
 
     pub fn name(self) -> &'static str {
         match self {
             Self::Memory => "memory",
             Self::Sqlite => "sqlite",
             Self::Files => "files",
+            Self::Wal => "wal",
+            Self::Late => "late",
+            Self::Fileless => "fileless",
+            Self::Named => "named",
+            Self::Unnamed => "unnamed",
         }
+    }
+
+    /// Only for those that are no real servers.
+    pub fn notebook(self, api: &Api) -> Notebook {
+        Notebook::at(api, self.name())
     }
 
     /// Stores a note, and panics unless the server acknowledges it.
     pub async fn write(self, api: &Api, number: u32) {
-        let note = format!("note-{number}");
+        let note = note(number);
         let (tool, arguments, acknowledged) = match self {
             Self::Memory => {
                 let entity = json!({ "name": note, "entityType": "entry", "observations": [] });
@@ -42,6 +87,7 @@ impl Keeper {
                 let file = json!({ "path": note, "content": note });
                 ("write_file", file, "Successfully wrote")
             }
+            _ => return self.notebook(api).add(&note).await,
         };
         let answer = try_call(api, self.name(), tool, &arguments).await;
         let is_acknowledged = answer.as_ref().is_ok_and(|text| text.contains(acknowledged));
@@ -54,16 +100,28 @@ impl Keeper {
             Self::Memory => ("read_graph", json!({})),
             Self::Sqlite => ("read_query", json!({ "query": "SELECT name FROM notes" })),
             Self::Files => ("list_directory", json!({ "path": "." })),
+            _ => {
+                let notes = self.notebook(api).read().await.notes;
+                return notes.iter().flat_map(|note| numbers_in(note)).collect();
+            }
         };
         let text = first_answer(api, self.name(), tool, &arguments).await;
         // SQLite's server reports a missing table as a result.
         assert!(!text.contains("Database error"), "{text}");
-        let number = |rest: &str| {
-            let digits: String = rest.chars().take_while(char::is_ascii_digit).collect();
-            digits.parse::<u32>().expect("the number of a note")
-        };
-        text.split("note-").skip(1).map(number).collect()
+        numbers_in(&text)
     }
+}
+
+pub fn note(number: u32) -> String {
+    format!("note-{number}")
+}
+
+fn numbers_in(text: &str) -> BTreeSet<u32> {
+    let number = |rest: &str| {
+        let digits: String = rest.chars().take_while(char::is_ascii_digit).collect();
+        digits.parse::<u32>().expect("the number of a note")
+    };
+    text.split("note-").skip(1).map(number).collect()
 }
 
 /// The programs of the keepers.
@@ -72,13 +130,14 @@ pub struct Programs {
     memory: CommandLine,
     sqlite: CommandLine,
     files: CommandLine,
+    notebook: CommandLine,
 }
 
 impl Programs {
     /// Nothing if the test has to be skipped on this machine.
     pub fn find() -> Option<Self> {
-        parts::sandbox()?;
         Some(Self {
+            notebook: notebook::command(&[])?,
             npm_packages: parts::npm_packages()?.display().to_string(),
             memory: parts::memory_in_home()?,
             // The private home is the working directory.
@@ -87,13 +146,27 @@ impl Programs {
         })
     }
 
+    async fn add_notebook(&self, node: &Node, keeper: Keeper, options: &[&str], arguments: &[&str]) {
+        let mut line = self.notebook.clone();
+        line.extend(arguments.iter().map(|argument| (*argument).to_owned()));
+        node.add_server_with(keeper.name(), options, &line).await;
+    }
+
     pub async fn register(&self, node: &Node) {
         let with_packages = ["--allow-read", self.npm_packages.as_str()];
         tokio::join!(
             node.add_server_with(Keeper::Memory.name(), &with_packages, &self.memory),
             node.add_server_with(Keeper::Sqlite.name(), &["--sandbox"], &self.sqlite),
             node.add_server_with(Keeper::Files.name(), &with_packages, &self.files),
+            self.add_notebook(node, Keeper::Wal, &["--sandbox"], &["wal"]),
+            self.add_notebook(node, Keeper::Late, &["--sandbox"], &["late"]),
+            self.add_notebook(node, Keeper::Fileless, &[], &["nothing"]),
+            self.add_notebook(node, Keeper::Unnamed, &[], &["late"]),
         );
+        // Last, when other nodes may have fewer servers.
+        let file = node.scratch().join("notes.txt").display().to_string();
+        self.add_notebook(node, Keeper::Named, &[], &["lines", &file])
+            .await;
         let table = json!({ "query": "CREATE TABLE notes (name TEXT)" });
         node.call_tool(Keeper::Sqlite.name(), "create_table", table).await;
     }

@@ -1,14 +1,18 @@
-//! Real servers keep the files in their private homes, whatever happens to the nodes, in a random order.
+//! Servers keep their files, whatever happens to the nodes, in a random order.
 //!
 //! `HOMES_SEED` repeats the choices of a run, and `HOMES_EVENTS` sets the length of the long one.
 //!
 //! # Layout
 //! - here: the order of the events
 //! - [`run`]: the events, and the model of acknowledged writes
-//! - [`keepers`]: the servers
+//! - [`keepers`]: the servers; [`notebook`]: the one with slow calls and late writes
+//! - [`copies`]: copies and backups during slow calls, and without free space; [`costs`]: their benchmark
 //! - [`renames`]: a file renames such a server
 
+mod copies;
+mod costs;
 mod keepers;
+mod notebook;
 mod renames;
 mod run;
 

@@ -4,9 +4,10 @@ use jiff::Timestamp;
 use serde_json::json;
 use troupe_tests::cluster::SETTLED_WITHIN;
 use troupe_tests::cluster::servers::{first_answer, try_call};
-use troupe_tests::{Api, ClusterOptions, Node, eventually, parts};
+use troupe_tests::{Api, ClusterOptions, Node, parts};
 
 use super::keepers::Keeper;
+use super::notebook::wait_copy;
 
 const PEOPLE: &str = r#"
 [users.ada]
@@ -71,15 +72,7 @@ async fn a_renamed_server_keeps_its_files_and_rights_through_a_kill_and_a_revert
     // A copy from now on has the first note, and the second note causes such a copy.
     let written_at = Timestamp::now();
     Keeper::Memory.write(&ada, 2).await;
-    eventually("a copy of the note", SETTLED_WITHIN, async || {
-        let detail = cluster.nodes[holder]
-            .api
-            .try_get("/api/v1/servers/memory")
-            .await?;
-        let copied_at: Timestamp = detail["placement"]["copied_at"].as_str()?.parse().unwrap();
-        (copied_at.as_millisecond() >= written_at.as_millisecond()).then_some(())
-    })
-    .await;
+    wait_copy(&cluster.nodes[holder].api, "memory", written_at, SETTLED_WITHIN).await;
 
     cluster.kill(holder).await;
     cluster.wait_settled().await;
