@@ -28,7 +28,7 @@ DENY = $$([ -x tests/.cache/cargo-deny/bin/cargo-deny ] && echo tests/.cache/car
 
 .PHONY: help run setup build dist test test-rust test-models test-browser test-planner test-clients test-packages test-upgrade faults fuzz
 .PHONY: check test-long test-day test-catalog test-kubernetes
-.PHONY: web web-check bench bench-requests bench-index bench-catalog bench-setup bench-cluster bench-replicas bench-company bench-documents bench-tables bench-browser lint lint-fuzz deny fmt clean-cache
+.PHONY: web web-check bench bench-requests bench-index bench-catalog bench-setup bench-cluster bench-replicas bench-homes bench-company bench-documents bench-tables bench-browser lint lint-fuzz deny fmt clean-cache
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  %-16s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -117,7 +117,7 @@ test-kubernetes: ## install and upgrade the Helm chart on a real control plane; 
 
 faults: ## the long fault tests: 50 kills, 200 events for servers' files (HOMES_SEED, HOMES_EVENTS), 500 calls under kills (CALLS_SEED, CALLS_COUNT), pauses, partitions, disks slow and full, ten minutes of the demo without a warning (DEMO_SECONDS); needs setup and build once
 	TROUPE_BIN="$(DIST_BIN)" $(CARGO) test --workspace --no-fail-fast \
-	    --test cluster -- --ignored --test-threads=1 --skip replicas::
+	    --test cluster -- --ignored --test-threads=1 --skip replicas:: --skip homes::costs::
 	TROUPE_KILLS=200 TROUPE_POWER_CUTS=200 $(CARGO) test --workspace --lib -- tests::kill tests::power::compactions --skip log::
 	TROUPE_BIN="$(DIST_BIN)" $(CARGO) test --workspace --test operations -- --ignored demo::
 
@@ -162,6 +162,12 @@ bench-cluster: ## what a cluster costs and how fast it recovers: ten minutes on 
 
 bench-replicas: ## the calls of a server with one thread: three replicas beside one; needs build once
 	TROUPE_BIN="$(DIST_BIN)" $(CARGO) test --workspace --test cluster -- --ignored --nocapture replicas::
+
+bench-homes: ## what copies of servers' files cost their callers and the network, beside the last release; builds that release once
+	[ -x "$(RELEASED)" ] || tests/released $(RELEASED_COMMIT) "$(RELEASED)"
+	$(CARGO) build --workspace --bins --test cluster
+	TROUPE_RELEASED="$(RELEASED)" TROUPE_BIN="$(DEBUG_BIN)" \
+	    $(CARGO) test --workspace --test cluster -- --ignored --test-threads=1 homes::costs::
 
 bench-company: ## 5,000 people, 500 servers and a million chats on 1, 3 and 5 nodes; needs 20 GB of disk
 	$(CARGO) run --profile dist -- bench company

@@ -51,7 +51,7 @@ pub use name::{InvalidServerName, ServerName};
 pub use official::{OfficialMeta, OfficialQuery, OfficialStatus, ServerList, ServerResponse};
 pub use operation::{Accounts, McpGeneration, OpenApiDocument, Operation, Sharing, Transport};
 pub use passed_headers::may_pass_header;
-pub use placement::{ServerMove, ServerPlacement};
+pub use placement::{DataPath, ServerMove, ServerPlacement};
 pub use register::{
     ClearText, ImportFormat, ImportNote, ImportReport, ImportSource, MissingSecret, NewServer, OpenApiSource,
     RejectedImport, ServerPatch,

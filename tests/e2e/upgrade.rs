@@ -2,6 +2,11 @@
 //!
 //! `make test-upgrade` builds that release and names it in `TROUPE_RELEASED`.
 
+#[path = "upgrade/files.rs"]
+mod files;
+#[path = "upgrade/homes.rs"]
+mod homes;
+
 use std::path::PathBuf;
 use std::time::{Duration, Instant};
 

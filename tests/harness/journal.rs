@@ -39,7 +39,8 @@ impl Journal {
     /// The command line of the server. `program` is `env!("CARGO_BIN_EXE_journal-server")`.
     pub fn command(&self, program: &str, server: &str) -> Vec<String> {
         let path = self.path.display().to_string();
-        vec![program.to_owned(), path, server.to_owned()]
+        let line = [program.to_owned(), path, server.to_owned()];
+        crate::parts::as_script(&self.path.with_extension("sh"), &line)
     }
 
     /// Everything written so far.

@@ -2,6 +2,7 @@
 //!
 //! Both belong to the whole machine, and changing them needs privileges. So a small library (`machine/faults.c`, compiled
 //! here with `cc`) is loaded into the node: it shifts the wall clock, delays syncs to the disk and refuses writes to files.
+//! It also lets a network share hang, and delays the start of sandboxes.
 //! A file that it shares with the test sets how. Monotonic clocks and processes that the node starts are not affected.
 
 use std::fs::File;
@@ -20,7 +21,13 @@ const SOURCE: &str = include_str!("machine/faults.c");
 const CLOCK_AHEAD_S: u64 = 0;
 const SYNC_TAKES_MS: u64 = 8;
 const DISK_IS_FULL: u64 = 16;
-const FILE_BYTES: u64 = 24;
+const SHARE_HANGS: u64 = 24;
+const SANDBOX_TAKES_S: u64 = 32;
+const FILE_BYTES: u64 = 40;
+/// Each folder of this name counts as a network share.
+pub const NETWORK_SHARE: &str = "network-share";
+/// What a node's log gets for each lookup of a path in one.
+pub const SHARE_LOOKUP: &str = "lookup in the network share";
 
 /// The machines of a cluster's nodes, by number. Cheap to clone; all clones are the same machines.
 #[derive(Debug, Clone)]
@@ -84,6 +91,16 @@ impl Machines {
     /// From now on the machine's disk has no space left, or has some again.
     pub fn set_full(&self, node: usize, is_full: bool) {
         self.set(node, DISK_IS_FULL, i64::from(is_full));
+    }
+
+    /// From now on lookups in a [`NETWORK_SHARE`] wait, or go on.
+    pub fn set_share_hangs(&self, node: usize, hangs: bool) {
+        self.set(node, SHARE_HANGS, i64::from(hangs));
+    }
+
+    /// From now on each start of a sandbox takes so much longer.
+    pub fn set_sandbox_start(&self, node: usize, longer_s: i64) {
+        self.set(node, SANDBOX_TAKES_S, longer_s);
     }
 
     fn set(&self, node: usize, at: u64, figure: i64) {

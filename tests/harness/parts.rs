@@ -226,6 +226,13 @@ pub fn script(name: &str) -> Option<CommandLine> {
     npm_script(&format!("servers/{name}.mjs"))
 }
 
+/// A script at `path` that runs a command. For a server whose files all nodes of a test share: as arguments, they would bind it.
+pub fn as_script(path: &Path, line: &[String]) -> CommandLine {
+    let script = format!("exec '{}' \"$@\"\n", line.join("' '"));
+    std::fs::write(path, script).expect("a script");
+    vec!["sh".to_owned(), path.display().to_string()]
+}
+
 /// The server in this file below `tests/servers`, on the Python SDK 2.x.
 pub fn python_server(file: &str) -> Option<CommandLine> {
     let script = tests_folder().join("servers").join(file).display().to_string();

@@ -2,7 +2,7 @@
 
 It does not start while FOLDER/hold-start exists, and does not list while FOLDER/hold-list exists. Its tools are those of the
 command line, those in FOLDER/tools, and one that is named after the variable TOKEN. A tool whose name begins with `app` has an
-interface. A call answers with the name of its tool.
+interface. A call answers with the name of its tool. While FOLDER/die exists, it exits at each request.
 """
 import json
 import os
@@ -44,6 +44,8 @@ def result_of(method, params):
 
 wait_while("hold-start")
 for line in sys.stdin:
+    if (folder / "die").exists():
+        sys.exit(1)
     request = json.loads(line)
     if "id" not in request:
         continue

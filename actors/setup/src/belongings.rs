@@ -27,7 +27,8 @@ impl Setups {
         let (parts, mut writes) = (&self.parts, 1);
         loop {
             let (sealer, format) = (parts.sealer.clone(), parts.registry.cluster_format());
-            let mut draft = RegistryDraft::read(&parts.store, sealer, parts.capacity, format).await?;
+            let node = parts.registry.node();
+            let mut draft = RegistryDraft::read(&parts.store, sealer, parts.capacity, format, node).await?;
             draft.set_user_aside(user)?;
             if draft.batch.is_empty() {
                 return Ok(());

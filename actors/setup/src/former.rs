@@ -88,6 +88,7 @@ impl Setups {
             for rename in &renames {
                 let fault = |error| refused(rename, error);
                 doubts.extend(rename.check(&before, wanted).map_err(fault)?);
+                notes.extend(rename.note_on_long_calls(&before));
                 followers.extend(rename.follow(draft, &mut before, &order.by).map_err(fault)?);
             }
             for rename in &renames {
@@ -195,6 +196,37 @@ impl Rename {
 
     fn new_id(&self) -> Id {
         (self.table.clone(), self.new.clone())
+    }
+
+    /// It names no calls, because a plan must stay the same between its review and its application.
+    fn note_on_long_calls(&self, before: &Setup) -> Option<String> {
+        let Self { table, old, new } = self;
+        let has_long_calls = |name: &str| {
+            let server = before.servers.get(name);
+            server.is_some_and(|server| {
+                server.answer_within_ms.is_some() || !server.tool_answer_within_ms.is_empty()
+            })
+        };
+        let effect = match table.as_str() {
+            "servers" if has_long_calls(old) => {
+                "the rename interrupts the server's running long calls, whose outcome is then unknown, and ends those that \
+                 wait for approval"
+            }
+            "virtual_servers"
+                if before
+                    .virtual_servers
+                    .get(old)?
+                    .items
+                    .iter()
+                    .any(|item| has_long_calls(item.server.as_str())) =>
+            {
+                "a long call that is repeated under the new name runs again"
+            }
+            _ => return None,
+        };
+        Some(format!(
+            "{table}.{new}: {effect}; see `troupe call list --running`"
+        ))
     }
 
     /// Refuses what cannot follow the rename. Returns the conditions in the files that have the old name.

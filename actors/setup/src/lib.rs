@@ -235,7 +235,8 @@ impl Setups {
     async fn draft(&self) -> Result<Draft, SetupError> {
         let parts = Arc::clone(&self.parts);
         let (sealer, format) = (Arc::clone(&parts.sealer), parts.registry.cluster_format());
-        let registry = RegistryDraft::read(&parts.store, sealer, parts.capacity, format).await?;
+        let node = parts.registry.node();
+        let registry = RegistryDraft::read(&parts.store, sealer, parts.capacity, format, node).await?;
         blocking(move || Draft::read(parts, registry)).await
     }
 }

@@ -25,6 +25,7 @@ pub fn build(
 ) -> Result<(DocumentsHandle, ChildSpec), StartError> {
     let services = DocumentServices {
         store: ground.store.clone(),
+        blobs: ground.blobs.clone(),
         parser_process: parser_process(),
         read_picture: read_picture(vision.clone()),
         embedder: router.embedder().clone(),

@@ -31,11 +31,13 @@ mod telemetry;
 mod tests;
 
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 
 use crate::stored_trees;
 use secrecy::SecretString;
 use tokio::time::Instant;
 use troupe_assistant::conversation;
+use troupe_blobs::BlobService;
 use troupe_cluster::StartedCluster;
 use troupe_cluster::identity::NodeRecord;
 use troupe_cluster::log::LogHandle;
@@ -55,7 +57,8 @@ pub use media::{model_folders, models};
 use cluster::{Entered, Entrance};
 use services::ServiceDependencies;
 use troupe_config::Config;
-use troupe_edge_api::ApiState;
+use troupe_edge::peer::PeerClient;
+use troupe_edge_api::{ApiState, rest::blobs::PeerTransport};
 
 /// Start timeout of a child of the root. A child may still rebuild its state afterwards.
 const CHILD_START_TIMEOUT: std::time::Duration = std::time::Duration::from_secs(30);
@@ -127,10 +130,12 @@ impl Node {
             cluster::catch_up(&log, &links, record.id).await?;
             let node_name = cluster::name_of(&cluster, &record, &config)?;
             let first_start = prepare(&store, &node_name, has_joined).await?;
+            let transport = Arc::new(PeerTransport(PeerClient::new(cluster.clone())));
             let ground = ServiceDependencies {
                 system: &system,
                 top: &top,
                 store: &store,
+                blobs: BlobService::new(&store, cluster.clone(), transport),
                 cluster,
                 cluster_key: identity.cluster_key(),
                 node_name,

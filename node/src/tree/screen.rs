@@ -8,6 +8,7 @@ use troupe_assistant::screen::cdp::Cdp;
 use troupe_assistant::screen::reader::RuntimeSettings;
 use troupe_assistant::screen::servers::Servers;
 use troupe_assistant::screen::{self, Domains, GlazyrHandle, GlazyrServices, GlazyrSettings, Reader, Source};
+use troupe_blobs::BlobService;
 use troupe_config::{Config, GlazyrConfig, ScreenSource, read_key_file};
 use troupe_models::vision::Vision;
 use troupe_protocol::{access::Role, id::NodeId};
@@ -19,6 +20,7 @@ use super::StartError;
 /// The dependencies of the screen reader.
 pub struct ScreenDependencies<'a> {
     pub store: &'a Store,
+    pub blobs: &'a BlobService,
     pub router: &'a RouterHandle,
     pub caller: Arc<dyn ToolCaller>,
     pub vision: Vision,
@@ -60,6 +62,7 @@ pub fn build(
     }
     let services = GlazyrServices {
         store: ground.store.clone(),
+        blobs: ground.blobs.clone(),
         settings: GlazyrSettings {
             is_on: settings.on,
             domains: Domains::new(settings.domains.clone()),

@@ -46,6 +46,10 @@ impl SecretSealer for VaultSealer {
         })
     }
 
+    fn value_of(&self, name: &SecretName) -> Option<SecretString> {
+        self.vault.value_of(name)
+    }
+
     fn has_value(&self, name: &SecretName, value: &SecretString) -> bool {
         self.vault.has_value(name, value)
     }

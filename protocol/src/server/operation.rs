@@ -11,6 +11,7 @@ use utoipa::ToSchema;
 use super::catalog::Origin;
 use super::grpc::GrpcDescriptors;
 use super::hidden_args;
+use super::placement::DataPath;
 use super::sandbox::Sandbox;
 use crate::access::{SecretName, SecretTemplate};
 use crate::time::Timestamp;
@@ -105,6 +106,10 @@ pub struct Operation {
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     #[cfg_attr(test, ts(as = "Option<bool>"))]
     pub stays_with_files: bool,
+    /// The data file or folder that the arguments or variables of a command name. Absent if they name none, and for commands that
+    /// release 0.4 or an earlier one stored.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub data_path: Option<DataPath>,
     /// Name of the server's folder in `servers/` on each node. A rename keeps it. Default: the server's name.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub folder: Option<String>,

@@ -3,6 +3,7 @@
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
+use crate::id::NodeId;
 use crate::time::Timestamp;
 
 /// The nodes of a server that is a process, and the state of its files.
@@ -19,10 +20,25 @@ pub struct ServerPlacement {
     pub second: Option<String>,
     /// Time of the latest copy of the private home folder. The copy is renewed only when the folder changes.
     pub copied_at: Option<Timestamp>,
+    /// Time of the last copy that was made between calls, after a failover from a copy that was made during a call. For seven days,
+    /// `troupe server revert-files` brings it back. Absent otherwise.
+    pub revertible_to: Option<Timestamp>,
     /// Why the server's files bind it to its node; absent if they do not.
     pub bound_by: Option<String>,
     /// Name of the node to which the server is moving.
     pub moving_to: Option<String>,
+    /// What happens to the server when its node fails, as a sentence. Absent in answers of release 0.4.
+    pub on_failure: Option<String>,
+}
+
+/// The data file or folder that a command names by a path. Without a sandbox, it binds the server to its node.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
+pub struct DataPath {
+    /// What names the path, such as `argument --db-path`; `null` while a secret that may name one is not set.
+    pub named_by: Option<String>,
+    /// ID of the node at which the path was given; `null` once other settings have chosen the server's node.
+    pub node: Option<NodeId>,
 }
 
 /// Request to make another node the home of a server, and to move the server there.

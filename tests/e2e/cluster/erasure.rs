@@ -1,12 +1,12 @@
 //! An erased person's words are in no file of any node, and in no new backup.
 //!
-//! Only the log's snapshot is compressed, and the search unpacks it. Records are JSON, and homes are plain tar archives, also in backups.
+//! Only the log's snapshot is compressed, and the search unpacks it. Records are JSON, and homes are plain tar archives: in chunks, or whole in backups.
 //! Secrets and the parameters of long calls are encrypted. The search of the test proves this by finding each word first.
 
 use std::path::PathBuf;
 
 use reqwest::Method;
-use serde_json::json;
+use serde_json::{Value, json};
 use troupe_tests::cluster::{SETTLED_WITHIN, notes, servers::first_answer};
 use troupe_tests::conversation::ended_turn;
 use troupe_tests::files::files_containing;
@@ -26,6 +26,13 @@ fn has(bytes: &[u8], word: &str) -> bool {
 fn nodes_with(cluster: &Cluster, folder: &str, word: &str) -> usize {
     let has_word = |node: &&Node| !files_containing(&node.data().join(folder), word).is_empty();
     cluster.nodes.iter().filter(has_word).count()
+}
+
+/// Whether a node has a word in a kept result. The chunks of homes are blobs, too, but no JSON.
+fn is_in_kept_result(cluster: &Cluster, word: &str) -> bool {
+    let of_node = |node: &Node| files_containing(&node.data().join("blobs"), word);
+    let mut blobs = cluster.nodes.iter().flat_map(of_node);
+    blobs.any(|blob| std::fs::read(blob).is_ok_and(|bytes| serde_json::from_slice::<Value>(&bytes).is_ok()))
 }
 
 async fn download(api: &Api, path: &str) -> Vec<u8> {
@@ -138,7 +145,8 @@ async fn an_erased_person_leaves_no_words_on_any_node() {
         ("document", "", 3),
         ("argument", "call_records", 2),
         ("result", "", 3),
-        ("home", "servers", 2),
+        ("home", "servers", 1),
+        ("home", "blobs", 2),
         ("kept", "blobs", 1),
     ] {
         let word = format!("{ADA}{place}");
@@ -147,6 +155,8 @@ async fn an_erased_person_leaves_no_words_on_any_node() {
         // Backups have no call records.
         assert!(place == "argument" || has(&backup, &word), "{word} in the backup");
     }
+
+    assert!(is_in_kept_result(&cluster, &format!("{ADA}kept")));
 
     // The record of a call that waits during the erasure keeps the name of its key.
     let key = json!({ "name": "tablet", "role": "user", "user": "adeline" });
@@ -187,7 +197,7 @@ async fn an_erased_person_leaves_no_words_on_any_node() {
     }
     assert_is_whole(&ben).await;
     wait_approval(&first.api, BEN).await;
-    assert!(nodes_with(&cluster, "blobs", &format!("{BEN}kept")) > 0);
+    assert!(is_in_kept_result(&cluster, &format!("{BEN}kept")));
     for place in PLACES {
         assert!(nodes_with(&cluster, "", &format!("{BEN}{place}")) > 0, "{place}");
     }

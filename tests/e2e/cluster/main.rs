@@ -23,6 +23,7 @@ mod packages;
 mod placement;
 mod replicas;
 mod server_sessions;
+mod slow_checks;
 mod stalls;
 mod unknown_outcomes;
 mod withdrawals;

@@ -19,7 +19,8 @@ const DRAIN_TIMEOUT_MS: &str = "60000";
 /// Only ends a hang.
 const STOPPED_WITHIN: Duration = Duration::from_secs(120);
 
-/// `act` and `look` write a line to the file LOG, and answer with the process ID once the file LOG.go exists. `look` only reads.
+/// `act` and `look` write a line to the file `log` beside the script, and answer with the process ID once `log.go` exists.
+/// `look` only reads.
 const SCRIPT: &str = r#"
 say() { printf '%s\n' "{\"jsonrpc\":\"2.0\",\"id\":$id,$1}"; }
 answer() {
@@ -27,7 +28,7 @@ answer() {
   while [ ! -e "$log.go" ]; do sleep 0.1; done
   say "\"result\":{\"content\":[{\"type\":\"text\",\"text\":\"$$\"}]}"
 }
-log=$1
+log=${0%/*}/log
 while IFS= read -r line; do
   id=${line#*\"id\":}; id=${id%%,*}
   case $line in
@@ -53,7 +54,7 @@ impl Gate {
         let gate = Self { folder };
         let script = gate.folder.path().join("gate.sh");
         std::fs::write(&script, SCRIPT).expect("a script");
-        let command = ["sh".to_owned(), text_of(&script), text_of(&gate.log())];
+        let command = ["sh".to_owned(), text_of(&script)];
         cluster.nodes[0].add_server("gate", &command).await;
         for node in &cluster.nodes {
             node.wait_online("gate").await;

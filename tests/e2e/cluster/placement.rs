@@ -185,6 +185,117 @@ async fn a_server_that_wrote_to_its_disk_stays_until_it_is_moved_without_its_fil
 }
 
 #[tokio::test]
+async fn compiled_modules_and_read_only_tools_bind_no_server_but_a_late_or_small_write_does() {
+    let Some(scribe) = parts::python_server("scribe.py") else {
+        return;
+    };
+    let folder = tempfile::tempdir_in(env!("CARGO_TARGET_TMPDIR")).unwrap();
+    let modules = folder.path().join("modules");
+    std::fs::create_dir(&modules).unwrap();
+    for module in ["first", "second", "third"] {
+        std::fs::write(modules.join(format!("{module}.py")), "VALUE = 1\n").unwrap();
+    }
+    let search_path = format!("PYTHONPATH={}", modules.display());
+    let mut cluster = ClusterOptions::default().start_with_homes(1, folder.path()).await;
+    cluster
+        .explained(async |cluster: &mut Cluster| {
+            let (node, api) = (&cluster.nodes[0], &cluster.nodes[0].api);
+            let call = async |server: &str, tool: &str, arguments: Value| {
+                try_call(api, server, tool, &arguments).await.unwrap();
+                api.get(&format!("/api/v1/servers/{server}")).await.ok()["placement"]["bound_by"].take()
+            };
+            for server in ["small", "late"] {
+                node.add_server_with(server, &["--env", &search_path], &scribe)
+                    .await;
+            }
+            assert_eq!(call("small", "look", json!({})).await, Value::Null);
+            for module in ["first", "second"] {
+                assert_eq!(
+                    call("small", "load", json!({ "module": module })).await,
+                    Value::Null
+                );
+            }
+            assert_eq!(std::fs::read_dir(modules.join("__pycache__")).unwrap().count(), 2);
+            let bound_by = call("small", "load", json!({ "module": "third", "save": true })).await;
+            assert!(bound_by.is_string(), "before the answer");
+
+            call("late", "save_later", json!({})).await;
+            wait_bound(cluster, "late").await;
+        })
+        .await;
+}
+
+#[tokio::test]
+async fn a_named_path_keeps_a_server_at_the_node_that_was_given_it() {
+    let folder = tempfile::tempdir().unwrap();
+    let mut cluster = Cluster::start(2).await;
+    cluster
+        .explained(async |cluster: &mut Cluster| {
+            let (first, second) = (&cluster.nodes[0], &cluster.nodes[1]);
+            let line = [
+                "server",
+                "add",
+                "sealed",
+                "--env",
+                "STORE=/tmp/absent",
+                "--",
+                notes::PROGRAM,
+            ];
+            let said = second.cli(&line).await.stderr;
+            assert!(said.contains("runs on node-1. It stays there"), "{said}");
+
+            let entry = json!({ "command": notes::PROGRAM, "args": ["--db=/tmp/absent"] });
+            let file = folder.path().join("servers.json");
+            std::fs::write(&file, json!({ "mcpServers": { "imported": entry } }).to_string()).unwrap();
+            second
+                .cli(&["server", "import", file.to_str().unwrap()])
+                .await
+                .ok();
+            assert_eq!(cluster.node_of("imported").await, 1);
+
+            let file = folder.path().join("setup.toml");
+            let table = format!(
+                "[servers.applied]\ncommand = {:?}\nargs = [\"/tmp/absent\"]\n",
+                notes::PROGRAM
+            );
+            std::fs::write(&file, table).unwrap();
+            second.cli(&["apply", file.to_str().unwrap()]).await.ok();
+            assert_eq!(cluster.node_of("applied").await, 1);
+
+            let free = json!({ "name": "free", "command": notes::PROGRAM });
+            assert_eq!(add(cluster, free).await, 0);
+            let set = ["server", "set", "free", "--", notes::PROGRAM, "/tmp/absent"];
+            second.cli(&set).await.ok();
+            cluster.wait_placed_on("free", 1).await;
+
+            // Changes at another node leave them with their files.
+            first
+                .cli(&["server", "set", "sealed", "--env", "LEVEL=debug"])
+                .await
+                .ok();
+            let exported = first.cli(&["export"]).await.ok();
+            std::fs::write(&file, exported).unwrap();
+            first.cli(&["apply", file.to_str().unwrap()]).await.ok();
+            for server in ["sealed", "imported", "applied", "free"] {
+                notes::call(&first.api, server, "work").await;
+                assert_eq!(wait_bound(cluster, server).await["nodes"], json!(["node-1"]));
+            }
+
+            first.cli(&["server", "move", "applied", "node-0"]).await.failed();
+            first
+                .cli(&["server", "move", "applied", "node-0", "--leave-files"])
+                .await
+                .ok();
+            first.cli(&["server", "set", "free", "--on", "node-0"]).await.ok();
+            for server in ["applied", "free"] {
+                cluster.wait_placed_on(server, 0).await;
+                notes::call(&first.api, server, "work").await;
+            }
+        })
+        .await;
+}
+
+#[tokio::test]
 async fn a_move_whose_start_fails_goes_back_with_the_files() {
     if parts::sandbox().is_none() {
         return;

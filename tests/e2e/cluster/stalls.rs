@@ -4,12 +4,14 @@ use std::time::{Duration, Instant};
 
 use reqwest::Method;
 use serde_json::json;
+use tokio::io::{AsyncReadExt, AsyncWriteExt};
+use tokio::net::TcpStream;
 use troupe_tests::cluster::{SETTLED_WITHIN, STALL_TOLERANCE};
 use troupe_tests::load::calls;
 use troupe_tests::scene::{PLACED, Scene};
 use troupe_tests::upstream::HttpUpstream;
 use troupe_tests::wire::Session;
-use troupe_tests::{ClusterOptions, Node, eventually, process};
+use troupe_tests::{ClusterOptions, Node, NodeOptions, eventually, process};
 
 const JOURNAL_SERVER: &str = env!("CARGO_BIN_EXE_journal-server");
 
@@ -101,6 +103,43 @@ async fn a_single_node_keeps_its_lease_through_any_stall() {
     node.resume();
     node.ask("what is 2 + 3?").await;
     assert_eq!(node.metric("troupe_cluster_leases_lost_total").await, Some(0.0));
+}
+
+#[tokio::test]
+async fn a_request_on_a_kept_connection_is_answered_after_a_stall() {
+    const IDLE_TIMEOUT: Duration = Duration::from_secs(3);
+    let timeout_ms = IDLE_TIMEOUT.as_millis().to_string();
+    let options = NodeOptions::default().environment("TROUPE_EDGE_HEADER_TIMEOUT_MS", &timeout_ms);
+    let node = options.start().await;
+    let request = format!("HEAD /healthz HTTP/1.1\r\nhost: {}\r\n\r\n", node.listen);
+    let assert_answered = async |connection: &mut TcpStream| {
+        let mut answer = Vec::new();
+        while !answer.ends_with(b"\r\n\r\n") {
+            assert_ne!(connection.read_buf(&mut answer).await.unwrap(), 0);
+        }
+        assert!(answer.starts_with(b"HTTP/1.1 200"));
+    };
+    // After a stall, each idle timer races against the request on its connection.
+    let mut connections = Vec::new();
+    for _ in 0..50 {
+        let mut connection = TcpStream::connect(node.listen).await.unwrap();
+        connection.write_all(request.as_bytes()).await.unwrap();
+        connections.push(connection);
+    }
+    for connection in &mut connections {
+        assert_answered(connection).await;
+    }
+    node.pause();
+    let is_paused = async || (!process::can_act(node.pid())).then_some(());
+    eventually("the node is paused", SETTLED_WITHIN, is_paused).await;
+    for connection in &mut connections {
+        connection.write_all(request.as_bytes()).await.unwrap();
+    }
+    tokio::time::sleep(IDLE_TIMEOUT).await;
+    node.resume();
+    for connection in &mut connections {
+        assert_answered(connection).await;
+    }
 }
 
 #[tokio::test]

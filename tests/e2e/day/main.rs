@@ -8,9 +8,11 @@
 //! - [`servers`]: the servers, and how they are added
 //! - [`day`]: the cluster, one agent that uses it and one that does not, and their differences
 //! - [`jobs`]: what the agents do
+//! - [`failover`]: a node dies, with servers as their READMEs add them
 
 mod agent;
 mod day;
+mod failover;
 mod jobs;
 mod servers;
 

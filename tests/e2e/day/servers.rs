@@ -11,6 +11,9 @@ use troupe_tests::node::free_address;
 use troupe_tests::parts::{self, CommandLine};
 use troupe_tests::{Node, eventually};
 
+/// What the manual advises for a server whose files all nodes share.
+const SHARED_FILES: &[&str] = &["--stateless"];
+
 /// The places that servers and jobs share.
 pub struct Paths {
     /// The agents' working directory, which the server `files` offers.
@@ -107,17 +110,18 @@ impl Servers {
         let handbooks = listeners.start(parts::script("day/handbooks")?);
         let mut project = parts::python_server("day/project.py")?;
         project.extend([&paths.hold_start, &paths.hold_call].map(|path| path.display().to_string()));
+        let project = parts::as_script(&paths.hold_start.with_file_name("project.sh"), &project);
         let memory = Server {
             name: "memory",
             transport: Transport::Command {
                 line: parts::memory()?,
                 file_variable: Some("MEMORY_FILE_PATH"),
             },
-            options: &[],
+            options: SHARED_FILES,
         };
         let all = vec![
             memory,
-            Server::command("files", parts::filesystem(&paths.work)?, &[]),
+            Server::command("files", parts::filesystem(&paths.work)?, SHARED_FILES),
             Server::command(
                 "project",
                 project,

@@ -614,13 +614,23 @@ async fn a_notice_is_in_the_structured_content_where_the_schema_allows() {
     let results: Value = serde_json::from_slice(&output.stdout).unwrap();
     assert_eq!(results[0]["structuredContent"], told);
     assert_eq!(results[0]["isError"], false);
-    assert_eq!(results[1]["structuredContent"], json!({ "to": "[masked email]" }));
+    let told_strictly = json!({ "troupe/notice": notice, "to": "[masked email]" });
+    assert_eq!(results[1]["structuredContent"], told_strictly);
     assert_eq!(results[1]["content"][1]["text"], notice);
 
     for era in Era::BOTH {
         let client = node.mcp("/mcp", era).await;
         let result = mcp::call(&client, "mails__plain", to.clone()).await.unwrap();
         assert_eq!(result.structured_content.unwrap(), told);
+        let result = mcp::call(&client, "mails__strict", to.clone()).await.unwrap();
+        assert_eq!(result.structured_content.unwrap(), told_strictly);
+        // At its own address, the server's schema is unchanged.
+        let own = node.mcp("/mcp/servers/mails", era).await;
+        let result = mcp::call(&own, "strict", to.clone()).await.unwrap();
+        assert_eq!(
+            result.structured_content.unwrap(),
+            json!({ "to": "[masked email]" })
+        );
         let wrapped = json!({ "name": "mails__strict", "arguments": to });
         let result = mcp::call(&client, "call_tool", wrapped).await.unwrap();
         assert_eq!(result.structured_content.unwrap()["troupe/notice"], notice);

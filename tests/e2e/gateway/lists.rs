@@ -53,7 +53,7 @@ fn request(api: &Api, path: &str, method: &str, mut params: Value) -> RequestBui
         .header("accept", "application/json, text/event-stream")
         .header("mcp-protocol-version", "2026-07-28")
         .header("mcp-method", method);
-    if let Some(name) = params["name"].as_str() {
+    if let Some(name) = params["name"].as_str().or(params["uri"].as_str()) {
         sent = sent.header("mcp-name", name);
     }
     sent
@@ -338,4 +338,126 @@ async fn an_interface_calls_its_tool_at_a_node_where_nobody_has_listed() {
         answer.contains(r#""refresh""#) && !answer.contains("rror"),
         "{answer}"
     );
+}
+
+#[tokio::test]
+async fn a_server_that_dies_is_listed_until_its_restart_fails_and_then_named_in_each_list() {
+    const RESOURCE: &str = "troupe://unavailable-servers";
+    let node = Node::start().await;
+    let server = Hesitant::new();
+    node.add_server("slow", &server.command(&["work"])).await;
+    let desk = ["virtual", "add", "desk", "--server", "slow"];
+    node.cli(&desk).await.ok();
+    wait_stored(&node, SHARED_RECORD).await;
+    let ask = async |path: &str, method: &str, params: Value| {
+        let mut answer = Answer::of(request(&node.api, path, method, params)).await.ok();
+        answer["result"].take()
+    };
+    assert_eq!(
+        ask("/mcp", "resources/list", json!({})).await["resources"],
+        json!([])
+    );
+
+    // During the restart the list is true, because a call would wait for the server.
+    server.write("hold-start", "");
+    server.write("die", "");
+    let answer = call(&node.api, "/mcp", "slow__work").await;
+    assert!(answer.contains("rror"), "{answer}");
+    eventually("the restart", WITHIN, async || {
+        (names(&node.api).await == ["slow__work"]).then_some(())
+    })
+    .await;
+    server.remove("hold-start");
+    eventually("the failed restart", WITHIN, async || {
+        (names(&node.api).await == [UNAVAILABLE]).then_some(())
+    })
+    .await;
+
+    let broken = json!({ "name": "broken", "command": "no-such-command" });
+    node.api.post("/api/v1/servers", &broken).await.ok();
+    node.wait_status("broken", "offline").await;
+    let whole = ["virtual", "add", "whole", "--server", "broken"];
+    node.cli(&whole).await.ok();
+    for path in ["/mcp", "/mcp/virtual/whole"] {
+        let resource = ask(path, "resources/list", json!({})).await["resources"][0].take();
+        assert_eq!(resource["uri"], RESOURCE, "{path}");
+        assert!(resource["description"].as_str().unwrap().contains("broken"));
+        let templates = ask(path, "resources/templates/list", json!({})).await;
+        assert_eq!(templates["resourceTemplates"][0]["uriTemplate"], RESOURCE);
+        let read = ask(path, "resources/read", json!({ "uri": RESOURCE })).await;
+        assert!(
+            read.to_string().contains("Server broken is unavailable"),
+            "{read}"
+        );
+    }
+}
+
+#[tokio::test]
+async fn a_stored_list_answers_without_a_majority() {
+    let mut cluster = Cluster::start(3).await;
+    let server = Hesitant::new();
+    cluster.nodes[0]
+        .add_server("slow", &server.command(&["work"]))
+        .await;
+    // This node has never listed the server, and has only the record.
+    let survivor = (cluster.node_of("slow").await + 1) % 3;
+    wait_stored(&cluster.nodes[survivor], SHARED_RECORD).await;
+    for offset in [1, 2] {
+        cluster.kill((survivor + offset) % 3).await;
+    }
+    cluster.wait_without_quorum(survivor).await;
+    assert_eq!(names(&cluster.nodes[survivor].api).await, ["slow__work"]);
+}
+
+#[tokio::test]
+async fn a_list_that_is_too_large_to_be_stored_is_named_as_missing() {
+    let mut node = Node::start().await;
+    let server = Hesitant::new();
+    node.add_server("slow", &server.command(&["work"])).await;
+    wait_stored(&node, SHARED_RECORD).await;
+    // More than 2 MiB.
+    let large = (0..30).map(|number| format!("{}{number}", "x".repeat(80_000)));
+    server.write("tools", &Vec::from_iter(large).join(" "));
+    node.cli(&["server", "test", "slow"]).await.ok();
+    eventually("the note in the server's log", WITHIN, async || {
+        let log = node.api.try_get("/api/v1/servers/slow/log").await?;
+        log.to_string().contains("too large to be stored").then_some(())
+    })
+    .await;
+    server.write("hold-start", "");
+    node.stop(WITHIN).await;
+    node.start_again().await;
+    assert_eq!(
+        names(&node.api).await,
+        [UNAVAILABLE],
+        "the earlier list is out of date"
+    );
+}
+
+#[tokio::test]
+async fn after_a_restore_no_list_of_another_command_answers() {
+    let node = Node::start().await;
+    let server = Hesitant::new();
+    node.add_server("slow", &server.command(&["old"])).await;
+    wait_stored(&node, SHARED_RECORD).await;
+    let backup = node.scratch().join("backup").display().to_string();
+    node.cli(&["backup", &backup]).await.ok();
+    let command = server.command(&["new"]);
+    let change = json!({ "command": command[0], "args": command[1..] });
+    node.api.patch("/api/v1/servers/slow", &change).await.ok();
+    eventually("the new list", WITHIN, async || {
+        (names(&node.api).await == ["slow__new"]).then_some(())
+    })
+    .await;
+
+    server.write("hold-start", "");
+    node.cli(&["restore", &backup, "--replace-everything"]).await.ok();
+    node.wait_status("slow", "testing").await;
+    assert_eq!(names(&node.api).await, [UNAVAILABLE]);
+    server.remove("hold-start");
+    node.wait_tools("slow").await;
+    eventually("the list of the restored command", WITHIN, async || {
+        (names(&node.api).await == ["slow__old"]).then_some(())
+    })
+    .await;
 }

@@ -111,7 +111,7 @@ async fn nodes_erase_by_themselves_also_after_an_absence() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn the_command_warns_of_a_file_that_must_stay() {
+async fn the_command_removes_a_file_without_a_record() {
     let node = Node::start().await;
     let said = node.cli(&["node", "compact"]).await.ok();
     assert!(!said.contains("warning"), "{said}");
@@ -120,7 +120,8 @@ async fn the_command_warns_of_a_file_that_must_stay() {
     std::fs::create_dir_all(&folder).unwrap();
     std::fs::write(folder.join("ab".repeat(32)), DELETED).unwrap();
     let said = node.cli(&["node", "compact"]).await.ok();
-    assert!(said.contains("files without a record remain until 2"), "{said}");
+    assert!(!said.contains("warning"), "{said}");
+    assert!(files_containing(&node.data(), DELETED).is_empty());
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -7,9 +7,11 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <linux/fs.h>
+#include <spawn.h>
 #include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 #include <sys/ioctl.h>
 #include <sys/mman.h>
 #include <sys/stat.h>
@@ -21,6 +23,8 @@ struct faults {
     int64_t clock_ahead_s;
     int64_t sync_takes_ms;
     int64_t disk_is_full;
+    int64_t share_hangs;
+    int64_t sandbox_takes_s;
 };
 
 static const struct faults none;
@@ -63,6 +67,30 @@ int fsync(int file) {
 int fdatasync(int file) {
     wait_for_the_disk();
     return (int)syscall(SYS_fdatasync, file);
+}
+
+/* The log gets a line for each lookup in the network share. */
+int statx(int folder, const char *path, int flags, unsigned int mask, struct statx *found) {
+    const char *volatile name = path; /* Rust tries the call without one. */
+    if (name && strstr(name, "/network-share")) {
+        fputs("lookup in the network share\n", stderr);
+        while (faults->share_hangs)
+            usleep(20000);
+    }
+    return (int)syscall(SYS_statx, folder, path, flags, mask, found);
+}
+
+/* A shell waits, and then becomes the node's program. */
+int posix_spawnp(pid_t *process, const char *program, const posix_spawn_file_actions_t *actions,
+                 const posix_spawnattr_t *attributes, char *const words[], char *const variables[]) {
+    __typeof__(posix_spawnp) *spawn = (__typeof__(posix_spawnp) *)dlsym(RTLD_NEXT, "posix_spawnp");
+    char own[4096] = {0}, script[64];
+    if (!faults->sandbox_takes_s || !words[1] || strcmp(words[1], "run-sandboxed") ||
+        readlink("/proc/self/exe", own, sizeof own - 1) < 0)
+        return spawn(process, program, actions, attributes, words, variables);
+    snprintf(script, sizeof script, "sleep %d; exec \"$0\" \"$@\"", (int)faults->sandbox_takes_s);
+    char *const delayed[] = {"sh", "-c", script, own, words[1], words[2], NULL};
+    return spawn(process, "/bin/sh", actions, attributes, delayed, variables);
 }
 
 static int is_refused(int file) {

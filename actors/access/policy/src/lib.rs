@@ -6,7 +6,7 @@
 //!
 //! # Layout
 //! - `rules`: access rules, and what they decide
-//! - `call`: a call as all checks see it
+//! - `call`: a call as all checks see it; [`params`]: its parameters, whose envelope is read once
 //! - [`approvals`]: calls that a person has to approve; [`guards`]: checks of calls and results
 //! - [`kept`]: long calls, and results that are read later
 //! - `gate`: applies rules, approvals, guards and limits to a call, and counts it
@@ -25,7 +25,7 @@ mod rules;
 mod tests;
 
 pub use call::recorder::{CallEnd, CallOutcome, CallRecorder, CallSource, FinishedCall, RunningId};
-pub use call::{ApprovalNeeded, Approved, CallContext};
+pub use call::{ApprovalNeeded, Approved, CallContext, params};
 pub use gate::interruptions::{InterruptedCalls, Interruptions};
 pub use gate::limit_check::{LimitCheck, LimitPermit, PendingLimit, RetryAfter};
 pub use gate::meter::{CallDurations, CallFigures, CallMeter, ClientCalls, OTHER, ToolCalls};

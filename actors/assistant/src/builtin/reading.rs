@@ -3,9 +3,12 @@
 use std::fmt::Write;
 
 use serde::Deserialize;
+use serde_json::value::to_raw_value;
 use serde_json::{Value, json};
+use troupe_policy::guards::{with_notice, with_structured_notice};
 use troupe_protocol::access::Principal;
 use troupe_protocol::error::Code;
+use troupe_protocol::jsonrpc::RawReply;
 
 use super::results;
 use super::server::{BuiltinServices, failure, refused, said, shown, structured};
@@ -184,6 +187,10 @@ pub async fn result(
     principal: &Principal,
     deadline: Deadline,
 ) -> Value {
+    let mut notice = None;
+    if let (Ok(id), Some(upstreams)) = (arguments.result.trim().parse(), (services.upstreams)()) {
+        notice = upstreams.outdated_notice(id, principal).await;
+    }
     let kept = match results::kept(services, &arguments.result, principal, deadline).await {
         Ok(kept) => kept,
         Err(failed) => return failed,
@@ -193,8 +200,18 @@ pub async fn result(
         let excerpt = Excerpt::of(&kept.into_text(), arguments.offset, length);
         let text = format!("[{}]\n{}", excerpt.position("read_result"), excerpt.text);
         // Guards leave a result with structured content as it is; another link would lead nowhere.
-        structured(Value::String(text), json!(excerpt))
+        let result = structured(Value::String(text), json!(excerpt));
+        notice
+            .and_then(|notice| result_with_notice(&result, notice))
+            .unwrap_or(result)
     };
     let read = tokio::task::spawn_blocking(read).await;
     read.unwrap_or_else(|panic| refused(Code::Internal, panic))
+}
+
+fn result_with_notice(result: &Value, notice: String) -> Option<Value> {
+    let RawReply::Result(told) = with_notice(RawReply::Result(to_raw_value(result).ok()?), notice) else {
+        return None;
+    };
+    serde_json::from_str(with_structured_notice(&told, None)?.get()).ok()
 }

@@ -2,15 +2,12 @@
 
 use std::time::Duration;
 
-use bytes::Bytes;
 use serde_json::{Value, json};
 use troupe_protocol::access::Principal;
 use troupe_protocol::error::Code;
-use troupe_protocol::screen::ScreenFrame;
 
 use super::server::{BuiltinServices, failure, refused, shown, stopping};
-use crate::screen::messages::FramePlace;
-use crate::screen::{GlazyrHandle, Want};
+use crate::screen::Want;
 use troupe_chat::Picture;
 use troupe_runtime::Deadline;
 
@@ -44,31 +41,11 @@ pub async fn look(services: &BuiltinServices, principal: &Principal, deadline: D
     };
     let mut picture = None;
     if let Some(frame) = &context.frame
-        && let Some(file) = file_of(frame, &screens, services, principal, within()).await
+        && let Some(file) = screens.content_of(frame, principal, within()).await
     {
         picture = Picture::of(file).await;
     }
     let mut result = shown(&context.summary_text, picture);
     result["_meta"] = json!({ SCREEN: context });
     result
-}
-
-async fn file_of(
-    frame: &ScreenFrame,
-    screens: &GlazyrHandle,
-    services: &BuiltinServices,
-    principal: &Principal,
-    deadline: Deadline,
-) -> Option<Bytes> {
-    match screens.place_of(frame, principal).await.ok()? {
-        FramePlace::Here { bytes, .. } => Some(bytes),
-        FramePlace::At(node) => {
-            let mut file = services
-                .documents
-                .blob_at(node, frame.blob.parse().ok()?, deadline)
-                .await?;
-            file.truncate(frame.bytes as usize);
-            Some(file)
-        }
-    }
 }

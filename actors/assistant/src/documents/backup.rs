@@ -1,12 +1,11 @@
 //! Documents in backups: the files that they need, and what happens to a document whose files are missing.
 
 use std::path::PathBuf;
-use std::time::Duration;
 
 use troupe_protocol::error::Problem;
 use troupe_runtime::Deadline;
+use troupe_store::BlobId;
 use troupe_store::replicated::RecordChange;
-use troupe_store::{BlobId, StoreError};
 
 use super::error::DocumentError;
 use super::handle::DocumentsHandle;
@@ -60,14 +59,6 @@ impl DocumentsHandle {
     /// The path of a file on this node, fetched from another node if necessary; nothing when no node has it.
     pub async fn file_path(&self, id: &BlobId, deadline: Deadline) -> Option<PathBuf> {
         self.shared.tools.files.path(id, deadline).await.ok()
-    }
-
-    /// Registers files that are about to be written to the store of this node.
-    ///
-    /// # Errors
-    /// When the disk fails.
-    pub async fn announce_files(&self, ids: &[BlobId], within: Duration) -> Result<(), StoreError> {
-        self.shared.tools.files.announce(ids, within).await
     }
 
     /// Copies a file of this node to a majority of the nodes.

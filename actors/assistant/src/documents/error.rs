@@ -1,5 +1,6 @@
 //! Errors of requests about documents.
 
+use troupe_blobs::BlobError;
 use troupe_protocol::document::{CollectionName, DocumentId};
 use troupe_protocol::error::{Code, Coded};
 use troupe_reading::sql::query::QueryError;
@@ -126,6 +127,15 @@ pub enum DocumentError {
     Write(#[from] WriteError),
     #[error(transparent)]
     Store(#[from] StoreError),
+}
+
+impl From<BlobError> for DocumentError {
+    fn from(error: BlobError) -> Self {
+        match error {
+            BlobError::Store(error) => Self::Store(error),
+            other => Self::Copies(other.to_string()),
+        }
+    }
 }
 
 fn offer(candidates: &[String]) -> String {

@@ -327,7 +327,11 @@ impl DocumentsHandle {
         };
         let files = &self.shared.tools.files;
         let length = (place.end - place.start) as usize;
-        let text = match files.part(&derived.text, place.start.into(), length).await? {
+        let text = match files
+            .blobs
+            .read_part(&derived.text, place.start.into(), length)
+            .await?
+        {
             Some(text) => text,
             None => {
                 let deadline = Deadline::within(FETCH_WITHIN);

@@ -1,11 +1,13 @@
 //! The handle with which the rest of the node uses documents.
 
+use std::collections::HashSet;
 use std::sync::Arc;
 use std::time::Duration;
 
 use arc_swap::ArcSwap;
 use bytes::Bytes;
 use tokio::sync::watch;
+use troupe_blobs::{BlobError, BlobOwner, BlobService, RecordedBlobs};
 use troupe_cluster::ClusterHandle;
 use troupe_models::embedding::Embedder;
 use troupe_models::reranking::Reranker;
@@ -13,14 +15,14 @@ use troupe_policy::PolicyHandle;
 use troupe_protocol::access::Principal;
 use troupe_protocol::capacity::Capacity;
 use troupe_protocol::document::{Attachment, CollectionName, Document, DocumentId};
-use troupe_protocol::id::{ActorPath, NodeId};
+use troupe_protocol::id::ActorPath;
 use troupe_runtime::{ChildSpec, Deadline, Mailbox, System};
-use troupe_store::{BlobId, Store, StoreError};
+use troupe_store::{BlobId, Store, StoreError, TypedTree};
 
 use super::Documents;
 use super::databases::Databases;
 use super::error::DocumentError;
-use super::files::{Carrier, Files};
+use super::files::{self, Files};
 use super::index::Segment;
 use super::meaning::{PassageIndex, PassageSearch};
 use super::parser_process::DocumentParser;
@@ -37,8 +39,9 @@ pub(super) const FETCH_WITHIN: Duration = Duration::from_secs(60);
 
 #[derive(Clone)]
 pub struct DocumentServices {
-    /// Stores the records and blobs.
+    /// Stores the records.
     pub store: Store,
+    pub blobs: BlobService,
     pub parser_process: DocumentParser,
     pub read_picture: ReadPicture,
     /// Computes the vectors of texts.
@@ -63,6 +66,8 @@ pub(super) struct DocumentsContext {
     pub uploads: Uploads,
     pub databases: Databases,
     pub view: ArcSwap<View>,
+    pub former_files: TypedTree<()>,
+    recorded: RecordedBlobs<DocumentRecord, Vec<BlobId>>,
     /// Notified with each new view.
     changes: watch::Sender<()>,
 }
@@ -85,6 +90,23 @@ impl DocumentsContext {
         if view.documents.values().any(|entry| !entry.record.is_produced()) {
             self.reranker.start_loading();
         }
+    }
+}
+
+impl BlobOwner for DocumentsContext {
+    /// The records decide. The view may lag behind them, and still use the earlier text of a document that was read again.
+    fn needed(&self) -> Result<HashSet<BlobId>, BlobError> {
+        self.recorded.read(|by_key| {
+            let mut needed: HashSet<BlobId> = by_key.values().flatten().cloned().collect();
+            for (id, entry) in &self.view.load_full().documents {
+                for blob in entry.blobs() {
+                    if !needed.contains(blob) && by_key.contains_key(&id.to_string()) {
+                        needed.insert(blob.clone());
+                    }
+                }
+            }
+            needed
+        })
     }
 }
 
@@ -126,6 +148,7 @@ impl DocumentsHandle {
     ) -> Result<(Self, ChildSpec), StoreError> {
         let DocumentServices {
             store,
+            blobs,
             parser_process,
             read_picture,
             embedder,
@@ -137,7 +160,10 @@ impl DocumentsHandle {
         } = services;
         let tools = Tools {
             trees: DocumentTrees::open(&store),
-            files: Files::open(&store, cluster.clone())?,
+            files: Files {
+                blobs: blobs.clone(),
+                cluster: cluster.clone(),
+            },
             parser_process,
             read_picture,
             embedder,
@@ -150,6 +176,8 @@ impl DocumentsHandle {
         };
         let view = empty.renewed(documents, collections, &Segments::new());
         let shared = Arc::new(DocumentsContext {
+            former_files: files::open_former_tree(&store)?,
+            recorded: tools.trees.recorded_blobs(),
             tools,
             passages,
             reranker,
@@ -160,6 +188,7 @@ impl DocumentsHandle {
             view: ArcSwap::from_pointee(view),
             changes: watch::Sender::new(()),
         });
+        blobs.register(Arc::<DocumentsContext>::downgrade(&shared));
         let mailbox = Mailbox::new(system, path, MAILBOX_MESSAGES_MAX);
         let of_actor = Arc::clone(&shared);
         let child = ChildSpec::actor(mailbox, move || Documents::new(Arc::clone(&of_actor)));
@@ -176,11 +205,6 @@ impl DocumentsHandle {
     /// The reranking model, which conversations use too.
     pub fn reranker(&self) -> &Reranker {
         &self.shared.reranker
-    }
-
-    /// Sets the transport for fetching files from other nodes.
-    pub fn set_carrier(&self, carrier: Arc<dyn Carrier>) {
-        self.shared.tools.files.set_carrier(carrier);
     }
 
     /// The documents that the principal may search, latest first.
@@ -333,20 +357,6 @@ impl DocumentsHandle {
             });
         }
         Ok(attachments)
-    }
-
-    /// A blob of this node, for other nodes.
-    ///
-    /// # Errors
-    /// When the disk fails.
-    pub async fn blob(&self, id: &BlobId) -> Result<Option<Bytes>, StoreError> {
-        self.shared.tools.files.here(id).await
-    }
-
-    /// A blob of another node, which this node does not store; nothing if it cannot be fetched.
-    pub async fn blob_at(&self, node: NodeId, id: BlobId, deadline: Deadline) -> Option<Bytes> {
-        let carrier = self.shared.tools.files.carrier()?;
-        carrier.fetch(node, id, deadline).await.ok()?
     }
 
     /// Notified whenever a document may have changed.

@@ -16,7 +16,7 @@
 //! - `result_tables`: the tables of tool results
 //! - `content`: text, pictures and attachments for a language model; `excerpt`: a range of a text; `lookup`: documents by name
 //! - `meaning`: comparison of vectors, by the node or a Qdrant server; `vector_upkeep`: keeps that server's vectors up to date
-//! - `record`: what is replicated; `files`: the blobs, and their way between nodes
+//! - `record`: what is replicated; `files`: the copies of the blobs on all nodes
 //! - `view`: who sees what; `handle`: what the rest of the node uses; `upload`: taking files; `finding`: its questions
 //! - `collections`: their rights and removal, and the erasure of a person
 //! - `produced`: files that tools produce in conversations
@@ -66,7 +66,6 @@ use troupe_protocol::time::Timestamp;
 pub use content::{CHECK_THE_PAGE, DocumentExcerpt, Length, Start};
 pub use error::DocumentError;
 pub use excerpt::Excerpt;
-pub use files::Carrier;
 pub use finding::{Search, SearchResult};
 pub use handle::{DocumentServices, DocumentsHandle};
 pub use meaning::{PassageSearch, QdrantSettings};
@@ -92,14 +91,14 @@ use view::{Segments, View};
 /// Opens the trees of this family, for the list of all trees.
 pub fn open_trees(store: &Store) -> Result<(), StoreError> {
     DocumentTrees::open(store);
-    files::open_tree(store).map(drop)
+    files::open_former_tree(store).map(drop)
 }
 
 /// Documents that a node reads at the same time.
 const WORKERS_MAX: usize = 2;
 /// The pause before a retry.
 const AGAIN_AFTER: Duration = Duration::from_secs(5);
-/// How often expired documents, and files without a document, are removed.
+/// How often expired documents are removed.
 const REMOVE_PASSED_EVERY: Duration = Duration::from_hours(1);
 /// Timeout for fetching a blob from another node.
 const FETCH_WITHIN: Duration = Duration::from_secs(60);
@@ -109,7 +108,7 @@ const FETCH_WITHIN: Duration = Duration::from_secs(60);
 pub enum DocumentsMessage {
     /// Records, members or the model may have changed.
     Changed,
-    /// A pass that fetches missing blobs and removes unneeded ones has ended.
+    /// A pass that fetches missing blobs has ended.
     Settled(Settled),
     /// The work on a document has ended, and whether it is to be retried.
     WorkEnded(DocumentId, bool),
@@ -144,8 +143,6 @@ struct Documents {
     indexes: HashSet<BlobId>,
     is_settling: bool,
     settle_again: bool,
-    /// Whether the next pass also searches the folder of blobs.
-    is_folder_due: bool,
     later: Option<TimerHandle>,
 }
 
@@ -161,7 +158,6 @@ impl Documents {
             indexes: HashSet::new(),
             is_settling: false,
             settle_again: false,
-            is_folder_due: true,
             later: None,
         }
     }
@@ -190,13 +186,16 @@ impl Documents {
         Ok(())
     }
 
-    /// Fetches the blobs that are needed and not here, loads segments, removes what nothing needs.
+    /// Fetches the blobs that are needed and not here, loads segments, and asks for a sweep.
     fn settle(&mut self, is_due: bool, ctx: &Context<Self>) {
         let view = self.shared.view.load_full();
         let (needed, indexes) = (view.blobs(), view.indexes());
         if !is_due && needed == self.settled && indexes == self.indexes {
             return;
         }
+        let blobs = &self.shared.tools.files.blobs;
+        blobs.recorded(&needed);
+        blobs.sweep_soon();
         if self.is_settling {
             self.settle_again = true;
             return;
@@ -216,17 +215,8 @@ impl Documents {
             .collect();
         let given_up = view.files_of_failed();
         let shared = Arc::clone(&self.shared);
-        let is_folder_due = std::mem::take(&mut self.is_folder_due);
         ctx.spawn_to_self("settle documents", async move {
-            let settled = settle(&shared, &needed, &given_up, to_load).await;
-            // An unreadable record may need any blob.
-            if is_folder_due
-                && shared.tools.trees.are_readable().unwrap_or(false)
-                && let Err(error) = shared.tools.files.sweep_folder(&needed).await
-            {
-                tracing::warn!(%error, "cannot search for files that belong to no document");
-            }
-            DocumentsMessage::Settled(settled)
+            DocumentsMessage::Settled(settle(&shared, &needed, &given_up, to_load).await)
         });
     }
 
@@ -278,19 +268,6 @@ impl DocumentsHandle {
     pub async fn remove_expired(&self, now: Timestamp) {
         remove_passed(&self.shared, now).await;
     }
-
-    /// The files on this node that no document needs, and that the actor has not removed yet. Blocks.
-    ///
-    /// # Errors
-    /// When the store cannot be read.
-    pub fn unneeded_files(&self) -> Result<HashSet<BlobId>, StoreError> {
-        let mut files = self.shared.tools.files.listed()?;
-        let (documents, _) = self.shared.tools.trees.read()?;
-        for id in documents.iter().flat_map(DocumentRecord::blobs) {
-            files.remove(id);
-        }
-        Ok(files)
-    }
 }
 
 /// Removes expired documents that are assigned to this node.
@@ -339,23 +316,11 @@ async fn settle(
         }
     }
     for id in needed {
-        if !files.has(id).await {
-            let is_missing = files.get(id, Deadline::within(FETCH_WITHIN)).await.is_err();
+        if !files.blobs.has(id) {
+            let is_missing = files.fetch(id, Deadline::within(FETCH_WITHIN)).await.is_err();
             has_failed |= is_missing && !given_up.contains(id);
         }
     }
-    let swept = match shared.tools.trees.are_readable() {
-        Ok(true) => files.sweep(needed).await,
-        Ok(false) => Ok(None),
-        Err(error) => Err(error),
-    };
-    settled.again_after = match swept {
-        Ok(again_after) => again_after,
-        Err(error) => {
-            tracing::warn!(%error, "cannot delete the files of removed documents; trying again later");
-            Some(AGAIN_AFTER)
-        }
-    };
     if has_failed {
         settled.again_after = Some(AGAIN_AFTER);
     }
@@ -413,12 +378,10 @@ impl Actor for Documents {
                 let _ = mailbox.tell(changed());
             }
         });
-        let (mailbox, files) = (ctx.mailbox().clone(), self.shared.tools.files.clone());
-        ctx.spawn("look at files that were kept", async move {
-            loop {
-                files.look_due().await;
-                // A full mailbox has messages that trigger the same pass.
-                let _ = mailbox.tell(DocumentsMessage::Again);
+        let former_files = self.shared.former_files.clone();
+        ctx.spawn("clear the former list of files", async move {
+            if let Err(error) = files::clear_former_tree(former_files).await {
+                tracing::warn!(%error, "cannot remove the list of files of an earlier release");
             }
         });
         let watch = stand_in::watch(Arc::clone(&self.shared), ctx.mailbox().clone());
@@ -452,7 +415,6 @@ impl Actor for Documents {
                     remove_passed(&shared, jiff::Timestamp::now().into()).await;
                 });
                 ctx.send_after(REMOVE_PASSED_EVERY, DocumentsMessage::RemovePassed);
-                self.is_folder_due = true;
                 self.settle(true, ctx);
             }
             DocumentsMessage::Settled(settled) => {

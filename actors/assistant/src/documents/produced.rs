@@ -10,7 +10,6 @@ use troupe_protocol::id::ConversationId;
 use ulid::Ulid;
 
 use super::error::DocumentError;
-use super::files;
 use super::handle::DocumentsHandle;
 use super::record::{DocumentRecord, Giver, Stage};
 use super::upload::{NewDocument, file_name, media_type_of};
@@ -57,7 +56,7 @@ impl ProducedFiles {
             collection: new.collection,
             giver: Giver::of(principal),
             created_at: now.into(),
-            file: files::id_of(&new.file).await,
+            file: troupe_blobs::id_of(&new.file).await,
             stage,
             passing_until: Some(now.into()),
             conversations: vec![conversation],

@@ -50,7 +50,7 @@ async fn is_next(shared: &DocumentsContext, record: &DocumentRecord, stored: &mu
     let mut nodes: Vec<NodeId> = membership.eligible().map(|member| member.id).collect();
     nodes.sort_by_cached_key(|node| address.turn_of(*node, &membership));
     let turn = nodes.iter().position(|node| *node == own).unwrap_or_default();
-    if turn == 0 || !files.has(&record.file).await {
+    if turn == 0 || !files.blobs.has(&record.file) {
         return false;
     }
     for &node in &nodes[..turn] {

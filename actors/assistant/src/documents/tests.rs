@@ -10,6 +10,7 @@ mod kinds;
 mod library;
 
 use bytes::Bytes;
+use troupe_blobs::BlobService;
 use troupe_cluster::testkit::alone;
 use troupe_models::embedding::{Embedder, OwnModel};
 use troupe_models::files::RERANKER;
@@ -51,12 +52,8 @@ async fn bed_with(store: &Store, reranker: Reranker) -> Bed {
 }
 
 async fn bed_of(store: &Store, reranker: Reranker, read_picture: ReadPicture) -> Bed {
-    bed_in(alone(), store, reranker, read_picture).await
-}
-
-async fn bed_in(cluster: ClusterHandle, store: &Store, reranker: Reranker, read_picture: ReadPicture) -> Bed {
     let embedder = Embedder::start(OwnModel::English, Vec::new());
-    bed_using(cluster, store, embedder, reranker, read_picture).await
+    bed_using(alone(), store, embedder, reranker, read_picture).await
 }
 
 async fn bed_using(
@@ -66,9 +63,22 @@ async fn bed_using(
     reranker: Reranker,
     read_picture: ReadPicture,
 ) -> Bed {
+    let blobs = troupe_blobs::testkit::service(store, cluster.clone());
+    bed_on(blobs, cluster, store, embedder, reranker, read_picture).await
+}
+
+async fn bed_on(
+    blobs: BlobService,
+    cluster: ClusterHandle,
+    store: &Store,
+    embedder: Embedder,
+    reranker: Reranker,
+    read_picture: ReadPicture,
+) -> Bed {
     let system = System::new(SystemConfig::default());
     let services = DocumentServices {
         store: store.clone(),
+        blobs: blobs.clone(),
         parser_process: DocumentParser::Thread,
         read_picture,
         embedder,
@@ -80,7 +90,8 @@ async fn bed_using(
     };
     let (documents, child) =
         DocumentsHandle::build(&system, ActorPath::new("node/documents"), services).unwrap();
-    let root = testkit::start(&system, vec![child]).await.unwrap();
+    let sweeper = blobs.child(&system, ActorPath::new("node/blobs"));
+    let root = testkit::start(&system, vec![child, sweeper]).await.unwrap();
     Bed { documents, root }
 }
 

@@ -16,7 +16,6 @@ use ulid::Ulid;
 use unicode_normalization::UnicodeNormalization;
 
 use super::error::{DocumentError, NameFault};
-use super::files;
 use super::handle::DocumentsHandle;
 use super::record::{CHARSET, CollectionRecord, DocumentRecord, Giver, Right, Stage, Version};
 use troupe_reading::{Kind, charset_of, encoding_named};
@@ -76,7 +75,7 @@ impl DocumentsHandle {
             collection: new.collection,
             giver: Giver::of(principal),
             created_at: now.into(),
-            file: files::id_of(&new.file).await,
+            file: troupe_blobs::id_of(&new.file).await,
             stage: Stage::Reading { progress: 0.0 },
             passing_until: new.is_passing.then(|| (now + PASSING_FOR).into()),
             conversations: Vec::new(),
@@ -199,7 +198,10 @@ impl DocumentsHandle {
         principal: &Principal,
     ) -> Result<Document, DocumentError> {
         let record = self.reserve_room(record, principal)?;
-        self.shared.tools.files.keep_as(&record.file, file).await?;
+        let files = &self.shared.tools.files;
+        // Another document with this file may be removed meanwhile.
+        let _pinned = files.blobs.pin(std::slice::from_ref(&record.file));
+        files.keep_as(&record.file, file).await?;
         let admit = |new: &mut DocumentRecord, known: &CollectionRecord| self.admit(new, known, principal);
         let stored = self.shared.tools.trees.add(&record, admit).await?;
         self.shown(|view| view.documents.contains_key(&stored.id)).await;

@@ -26,6 +26,13 @@ pub struct Entry {
 }
 
 impl Entry {
+    /// The blobs of its record, and those of an earlier reading that is still in use.
+    pub fn blobs(&self) -> impl Iterator<Item = &BlobId> {
+        let earlier = self.earlier.iter();
+        let earlier = earlier.flat_map(|derived| [&derived.text, &derived.segment]);
+        self.record.blobs().chain(earlier)
+    }
+
     /// The text and index that readers use.
     pub fn derived(&self) -> Option<&Derived> {
         self.earlier.as_ref().or_else(|| self.record.derived())
@@ -256,14 +263,8 @@ impl View {
 
     /// The blobs that are needed.
     pub fn blobs(&self) -> HashSet<BlobId> {
-        let records = self.documents.values().map(|entry| &entry.record);
-        let earlier = self.documents.values().filter_map(|entry| entry.earlier.as_ref());
-        let earlier = earlier.flat_map(|derived| [&derived.text, &derived.segment]);
-        records
-            .flat_map(DocumentRecord::blobs)
-            .chain(earlier)
-            .cloned()
-            .collect()
+        let entries = self.documents.values();
+        entries.flat_map(|entry| entry.blobs()).cloned().collect()
     }
 
     /// The segments that are needed in memory.

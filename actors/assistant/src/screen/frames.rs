@@ -3,9 +3,13 @@
 //! State: local. Pictures without a context are removed at the start of the node.
 
 use std::collections::HashSet;
+use std::sync::Arc;
 
 use bytes::{Bytes, BytesMut};
+use troupe_blobs::{BlobError, BlobOwner, BlobService, id_of};
+use troupe_protocol::id::NodeId;
 use troupe_protocol::screen::ScreenFrame;
+use troupe_runtime::Deadline;
 use troupe_store::{BlobId, Store, StoreError, TypedTree};
 
 use super::observation::Picture;
@@ -17,10 +21,23 @@ const SCHEMA_VERSION: u16 = 1;
 const OWN_BYTES: usize = 16;
 
 /// The pictures of this node.
-#[derive(Clone)]
 pub struct Frames {
-    store: Store,
+    pub blobs: BlobService,
     kept: TypedTree<BlobId>,
+}
+
+pub fn open_tree(store: &Store) -> Result<TypedTree<BlobId>, StoreError> {
+    store.tree(FRAMES_TREE, SCHEMA_VERSION)
+}
+
+impl BlobOwner for Frames {
+    fn needed(&self) -> Result<HashSet<BlobId>, BlobError> {
+        let mut needed = HashSet::new();
+        for entry in self.kept.scan_prefix("") {
+            needed.insert(entry?.1);
+        }
+        Ok(needed)
+    }
 }
 
 impl Frames {
@@ -28,20 +45,13 @@ impl Frames {
     ///
     /// # Errors
     /// When it cannot be opened.
-    pub fn open(store: &Store) -> Result<Self, StoreError> {
-        Ok(Self {
-            store: store.clone(),
-            kept: store.tree(FRAMES_TREE, SCHEMA_VERSION)?,
-        })
-    }
-
-    /// The blobs that hold the pictures of a store.
-    ///
-    /// # Errors
-    /// When the store cannot be read.
-    pub fn blobs_of(store: &Store) -> Result<HashSet<BlobId>, StoreError> {
-        let kept = Self::open(store)?.kept;
-        kept.scan_prefix("").map(|entry| Ok(entry?.1)).collect()
+    pub fn open(store: &Store, blobs: &BlobService) -> Result<Arc<Self>, StoreError> {
+        let frames = Arc::new(Self {
+            blobs: blobs.clone(),
+            kept: open_tree(store)?,
+        });
+        blobs.register(Arc::<Self>::downgrade(&frames));
+        Ok(frames)
     }
 
     /// Keeps a picture under this key, instead of the one before.
@@ -52,12 +62,13 @@ impl Frames {
         let mut bytes = BytesMut::with_capacity(picture.bytes.len() + OWN_BYTES);
         bytes.extend_from_slice(&picture.bytes);
         bytes.extend_from_slice(&fastrand::u128(..).to_le_bytes());
-        let before = self.kept.get(key)?;
-        let blob = self.store.blobs().put(bytes.freeze()).await?;
+        let content = bytes.freeze();
+        let blob = id_of(&content).await;
+        // Its release has the previous picture removed.
+        let _pinned = self.blobs.pin(std::slice::from_ref(&blob));
+        self.blobs.put(&blob, content).await?;
         self.kept.put(key, &blob).await?;
-        if let Some(before) = before {
-            self.store.blobs().remove(&before).await?;
-        }
+        self.blobs.recorded([&blob]);
         Ok(ScreenFrame {
             blob: blob.to_string(),
             media_type: picture.media_type.to_owned(),
@@ -73,20 +84,28 @@ impl Frames {
         let Ok(blob) = frame.blob.parse() else {
             return Ok(None);
         };
-        let bytes = self.store.blobs().get(&blob).await?;
+        let bytes = self.blobs.read(&blob).await?;
         Ok(bytes.map(|bytes| bytes.slice(..bytes.len().min(frame.bytes as usize))))
     }
 
-    /// Forgets the picture under this key.
+    /// The picture from another node, if that node returns it.
+    pub async fn read_at(&self, node: NodeId, frame: &ScreenFrame, deadline: Deadline) -> Option<Bytes> {
+        let blob = frame.blob.parse().ok()?;
+        let mut bytes = self.blobs.read_from(&blob, &[node], deadline).await.ok()?;
+        bytes.truncate(frame.bytes as usize);
+        Some(bytes)
+    }
+
+    /// Forgets the picture under this key. The next sweep removes its file.
     ///
     /// # Errors
     /// When the disk fails.
     pub async fn forget(&self, key: &str) -> Result<(), StoreError> {
-        let Some(blob) = self.kept.get(key)? else {
-            return Ok(());
-        };
-        self.store.blobs().remove(&blob).await?;
-        self.kept.remove(key).await
+        if self.kept.contains(key)? {
+            self.kept.remove(key).await?;
+            self.blobs.sweep_soon();
+        }
+        Ok(())
     }
 
     /// Removes all pictures whose keys do not pass the filter.
@@ -99,5 +118,37 @@ impl Frames {
             self.forget(key).await?;
         }
         Ok(())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    #![allow(clippy::unwrap_used)]
+    use troupe_runtime::{ActorPath, System, SystemConfig, testkit};
+
+    use super::*;
+
+    #[tokio::test]
+    async fn a_sweep_leaves_only_the_current_picture() {
+        let folder = tempfile::tempdir().unwrap();
+        let store = Store::open(folder.path()).unwrap();
+        let blobs = troupe_blobs::testkit::service(&store, troupe_cluster::testkit::alone());
+        let frames = Frames::open(&store, &blobs).unwrap();
+        let system = System::new(SystemConfig::default());
+        let sweeper = blobs.child(&system, ActorPath::new("node/blobs"));
+        let _root = testkit::start(&system, vec![sweeper]).await.unwrap();
+        let picture = Picture {
+            bytes: Bytes::from_static(b"screen"),
+            media_type: "image/png",
+        };
+        let replaced = frames.keep("ada", &picture).await.unwrap();
+        let current = frames.keep("ada", &picture).await.unwrap();
+        blobs.sweep().await.unwrap();
+        assert_eq!(frames.read(&replaced).await, Ok(None));
+        assert_eq!(frames.read(&current).await, Ok(Some(picture.bytes)));
+
+        frames.forget("ada").await.unwrap();
+        blobs.sweep().await.unwrap();
+        assert!(store.blobs().list().unwrap().is_empty());
     }
 }

@@ -240,11 +240,7 @@ impl GlazyrHandle {
     }
 
     /// The picture of one of this principal's contexts.
-    pub(crate) async fn place_of(
-        &self,
-        frame: &ScreenFrame,
-        principal: &Principal,
-    ) -> Result<FramePlace, GlazyrError> {
+    async fn place_of(&self, frame: &ScreenFrame, principal: &Principal) -> Result<FramePlace, GlazyrError> {
         if let Some(bytes) = self.shared.frames.read(frame).await? {
             return Ok(FramePlace::Here {
                 bytes,
@@ -261,6 +257,19 @@ impl GlazyrHandle {
         }
     }
 
+    /// The content of that picture, from whichever node has it.
+    pub(crate) async fn content_of(
+        &self,
+        frame: &ScreenFrame,
+        principal: &Principal,
+        deadline: Deadline,
+    ) -> Option<Bytes> {
+        match self.place_of(frame, principal).await.ok()? {
+            FramePlace::Here { bytes, .. } => Some(bytes),
+            FramePlace::At(node) => self.shared.frames.read_at(node, frame, deadline).await,
+        }
+    }
+
     /// Forgets all that is known of this principal's screen.
     ///
     /// # Errors
@@ -271,6 +280,7 @@ impl GlazyrHandle {
         for is_sent in [true, false] {
             self.shared.frames.forget(&frame_key(principal, is_sent)).await?;
         }
+        self.shared.frames.blobs.sweep_now().await;
         let ask = |reply| GlazyrMessage::Forget { identity, reply };
         Ok(self.mailbox.ask(ask, Deadline::within(ANSWER_WITHIN)).await?)
     }

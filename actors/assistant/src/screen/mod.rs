@@ -36,6 +36,7 @@ use std::sync::atomic::AtomicU64;
 use std::time::Duration;
 
 use futures::future::BoxFuture;
+use troupe_blobs::BlobService;
 use troupe_protocol::access::Principal;
 use troupe_protocol::error::{Code, Problem};
 use troupe_protocol::id::NodeId;
@@ -62,7 +63,7 @@ use troupe_store::{Store, StoreError};
 /// Opens the trees of this family, for the list of all trees.
 pub fn open_trees(store: &Store) -> Result<(), StoreError> {
     SharedScreens::new(store, Duration::ZERO);
-    Frames::open(store).map(drop)
+    frames::open_tree(store).map(drop)
 }
 
 const MAILBOX_MESSAGES_MAX: u32 = 1_024;
@@ -110,8 +111,9 @@ pub struct GlazyrSettings {
 
 /// What the connector needs.
 pub struct GlazyrServices {
-    /// Where pictures are kept.
     pub store: Store,
+    /// Where pictures are kept.
+    pub blobs: BlobService,
     /// The operator's settings.
     pub settings: GlazyrSettings,
     /// The sources, in the order in which they are asked. Pictures that people send come first.
@@ -127,7 +129,7 @@ pub(crate) struct ConnectorContext {
     sources: Vec<Arc<dyn Source>>,
     reader: Reader,
     screens: SharedScreens,
-    frames: Frames,
+    frames: Arc<Frames>,
     node: NodeId,
     last_seq: AtomicU64,
 }
@@ -159,7 +161,7 @@ pub fn child(
         sources,
         reader: services.reader,
         screens,
-        frames: Frames::open(&services.store)?,
+        frames: Frames::open(&services.store, &services.blobs)?,
         node: services.node,
         last_seq: AtomicU64::new(0),
     });

@@ -128,8 +128,12 @@ struct Bed {
 async fn bed(sources: Vec<Arc<dyn Source>>, domains: &[&str]) -> Bed {
     let folder = tempfile::tempdir().unwrap();
     let system = System::new(SystemConfig::default());
+    let store = Store::open(folder.path()).unwrap();
+    let blobs = troupe_blobs::testkit::service(&store, troupe_cluster::testkit::alone());
+    let sweeper = blobs.child(&system, ActorPath::new("node/blobs"));
     let services = GlazyrServices {
-        store: Store::open(folder.path()).unwrap(),
+        store,
+        blobs,
         settings: GlazyrSettings {
             is_on: true,
             domains: Domains::new(domains.iter().map(|host| (*host).to_owned())),
@@ -142,7 +146,7 @@ async fn bed(sources: Vec<Arc<dyn Source>>, domains: &[&str]) -> Bed {
     let (spec, glazyr) = child(&system, ActorPath::new("node/glazyr"), services).unwrap();
     Bed {
         glazyr,
-        _root: testkit::start(&system, vec![spec]).await.unwrap(),
+        _root: testkit::start(&system, vec![spec, sweeper]).await.unwrap(),
         _folder: folder,
     }
 }

@@ -98,6 +98,11 @@ impl Gateway {
     async fn by_uri(&self, request: ClientRequest) -> Result<Answer, Refusal> {
         let params = request.params.as_deref();
         let exposed = required_uri(params)?;
+        if exposed == unavailable::RESOURCE && request.method == method::RESOURCES_READ {
+            let servers = self.servers_from(&Position::default());
+            let whose = ListClient::of(&request);
+            return Ok(boxed(|| self.read_unavailable(servers, &whose, request.client.era)).await);
+        }
         let unknown = || {
             let unknown = Refusal::UnknownResource(exposed.to_string());
             self.unresolved(&request.client.principal, &exposed, unknown)
@@ -314,8 +319,8 @@ impl Gateway {
             .into_iter()
             .map(|listing| self.exposed_listing(kind, &request.client, listing))
             .collect();
-        if kind == ListKind::Tools && start.server.is_empty() {
-            name_unavailable(&mut listings);
+        if start.server.is_empty() {
+            name_unavailable(kind, &mut listings);
         }
         let leads_to = |exposed: &str, server: &str| {
             names::split_name(exposed, |name| self.knows(name)).is_some_and(|(found, _)| found == server)
@@ -325,11 +330,11 @@ impl Gateway {
     }
 }
 
-/// Adds the tool that names the missing servers, after the built-in tools.
-fn name_unavailable(listings: &mut Vec<Listing<ExposedList>>) {
+/// Adds the entry that names the missing servers, after the built-in ones.
+fn name_unavailable(kind: ListKind, listings: &mut Vec<Listing<ExposedList>>) {
     let missing = listings.iter().filter(|listing| listing.items.is_err());
     let servers: Vec<&str> = missing.map(|listing| &*listing.server).collect();
-    let Some(tool) = unavailable::tool(&servers) else {
+    let Some(entry) = unavailable::entry(kind, &servers) else {
         return;
     };
     let mut bare = ExposedList::default();
@@ -343,7 +348,7 @@ fn name_unavailable(listings: &mut Vec<Listing<ExposedList>>) {
         bare.items = builtin.items.clone();
         listings.remove(0);
     }
-    bare.items.push(tool);
+    bare.items.push(entry);
     listings.insert(0, Listing::of("", Ok(Arc::new(bare))));
 }
 

@@ -66,6 +66,8 @@ pub(crate) struct Exchange<'a> {
     pub answers_early: bool,
     /// Whether a legacy client has requested the long call as a task. It then accepts no other result.
     pub becomes_task: bool,
+    /// See [`ClientRequest::is_notice_declared`].
+    pub is_notice_declared: bool,
 }
 
 impl Exchange<'_> {
@@ -80,8 +82,16 @@ impl Exchange<'_> {
             script: self.script.cloned(),
             answers_early: self.answers_early,
             answers_at_once: self.becomes_task,
+            is_notice_declared: self.is_notice_declared,
             ..options_within(self.timeout, self.client, notifications)
         }
+    }
+}
+
+fn caller_id(client: &Client, session: Option<&Session>) -> CallerId {
+    match session {
+        Some(session) => CallerId::of_session(session.id.as_str()),
+        None => CallerId::of_principal(&client.principal),
     }
 }
 
@@ -110,6 +120,7 @@ impl Gateway {
         }
         let script = self.script_host(server, &request);
         let is_long = self.answers_early(server, &request);
+        let is_notice_declared = request.is_notice_declared();
         let ClientRequest {
             endpoint,
             client,
@@ -143,6 +154,7 @@ impl Gateway {
             true => tasks::without_tasks(client, &method, params),
             false => (client, params),
         };
+        let envelope = Envelope::of(params.as_ref());
         let server_era = info.era;
         let profile = match server_era {
             Era::Legacy => self
@@ -162,12 +174,12 @@ impl Gateway {
             && !upstream.is_of_account();
         if !is_for_everyone {
             let source = source_of(&endpoint);
-            let mut call = CallContext::new(&source, &client.principal, server, &method, params.as_deref());
+            let mut call = CallContext::with_envelope(&source, &client.principal, server, &method, envelope);
             call.began = Some(began);
             let own = pin!(upstreams.for_clients(upstream, &on_behalf_of, self.deadline(server)));
             upstream = upstreams.connecting(&call, own).await?;
         }
-        let tool = tool_of_possible_task(&method, &client, Envelope::of(params.as_ref()));
+        let tool = tool_of_possible_task(&method, &client, envelope);
         let mut exchange = Exchange {
             server,
             upstream,
@@ -182,19 +194,17 @@ impl Gateway {
                 Some(_) => upstreams.call_timeout_of(timeout),
                 None => upstreams.request_timeout(server, &method, params.as_deref()),
             },
-            caller: match &session {
-                Some(session) => CallerId::of_session(session.id.as_str()),
-                None => CallerId::of_principal(&client.principal),
-            },
+            caller: caller_id(&client, session.as_deref()),
             log_level: session.as_deref().and_then(Session::wanted_log_level),
             began,
             script: script.as_ref(),
             answers_early: is_long,
             becomes_task,
+            is_notice_declared,
         };
         exchange.task_tool = self.check_task(&exchange, params.as_deref())?;
-        let may_tell_of_tasks = client.era == server_era
-            && tasks::may_tell_of_tasks(&method, &client, Envelope::of(params.as_ref()));
+        let may_tell_of_tasks =
+            client.era == server_era && tasks::may_tell_of_tasks(&method, &client, envelope);
         let reply = tokio::select! {
             biased;
             // Otherwise the client would seem to wait, and its next equal call would run a second time.

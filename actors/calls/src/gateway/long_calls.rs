@@ -18,6 +18,7 @@ use serde_json::json;
 use serde_json::value::RawValue;
 use troupe_connections::upstream::Outcome;
 use troupe_outbound::{StillRunning, UpstreamError};
+use troupe_policy::guards::{has_notice, with_notice, with_structured_notice};
 use troupe_policy::{Action, Arguments};
 use troupe_protocol::access::{Principal, ToolAnnotations};
 use troupe_protocol::error::Code;
@@ -142,11 +143,9 @@ impl Gateway {
     }
 
     fn calls_reader(&self, request: &ClientRequest) -> bool {
-        let name = request
-            .params
-            .as_deref()
-            .and_then(|params| edit::string_member(params, "name"));
-        let Some(name) = name else { return false };
+        let Some(name) = request.envelope().name() else {
+            return false;
+        };
         match &request.endpoint {
             Endpoint::Aggregate => self
                 .resolve(&name)
@@ -192,9 +191,15 @@ impl Gateway {
                 }
             };
         }
-        let Some(outcome) = outcome else {
+        let Some(mut outcome) = outcome else {
             return Err(UpstreamError::StillRunning(Box::new(StillRunning::from(call))).into());
         };
+        let notice = self
+            .parts
+            .upstreams
+            .outdated_notice(call.id, &request.client.principal)
+            .await;
+        outcome.reply = outcome.reply.map(|reply| with_notices(reply, notice));
         // A modern server needs the arguments again with the answers. So its question is left for the repeated call.
         if !matches!(&outcome.reply, Ok(RawReply::Result(result)) if wants_input(result)) {
             self.parts.upstreams.deliver_long_call(call.id);
@@ -269,6 +274,19 @@ pub(super) fn named_in(request: &ClientRequest) -> Option<LongCallId> {
         _ => None,
     };
     id?.trim().parse().ok()
+}
+
+/// A reply for `read_result`, with this further notice. The client knows no output schema for that tool, so all notices fit.
+fn with_notices(mut reply: RawReply, notice: Option<String>) -> RawReply {
+    if let Some(notice) = notice {
+        reply = with_notice(reply, notice);
+    }
+    match &reply {
+        RawReply::Result(result) if has_notice(result.get()) => {
+            with_structured_notice(result, None).map_or(reply, RawReply::Result)
+        }
+        _ => reply,
+    }
 }
 
 fn asks_for_part(params: Option<&RawValue>) -> bool {

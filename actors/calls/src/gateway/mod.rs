@@ -404,7 +404,8 @@ impl Gateway {
     ) -> Result<UpstreamHandle, Refusal> {
         let (upstreams, source) = (&self.parts.upstreams, source_of(&request.endpoint));
         let principal = &request.client.principal;
-        let mut call = CallContext::with_envelope(&source, principal, server, &request.method, request.envelope());
+        let mut call =
+            CallContext::with_envelope(&source, principal, server, &request.method, request.envelope());
         // Callers without access do not start the server, and do not learn its state.
         upstreams.gate().check_server(&call)?;
         call.began = Some(Instant::now());

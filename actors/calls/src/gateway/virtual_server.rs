@@ -218,16 +218,14 @@ impl Gateway {
             let entry = ExposedItem::of_virtual(kind, client, &thing, &|_: &str| None);
             shown.push(entry, || thing.name.clone());
         }
-        if kind == ListKind::Tools {
-            let mut lacking = Vec::new();
-            for (behind, list) in &lists {
-                let is_shown = missing.iter().any(|(server, _)| server == behind);
-                if list.is_err() && is_shown && self.knows(behind.as_str()) {
-                    lacking.push(behind.as_str());
-                }
+        let mut lacking = Vec::new();
+        for (behind, list) in &lists {
+            let is_shown = missing.iter().any(|(server, _)| server == behind);
+            if list.is_err() && is_shown && self.knows(behind.as_str()) {
+                lacking.push(behind.as_str());
             }
-            shown.items.extend(super::unavailable::tool(&lacking));
         }
+        shown.items.extend(super::unavailable::entry(kind, &lacking));
         // One warning for an unavailable server, whatever the number of its items.
         missing.dedup();
         let mut listings = vec![Listing::of("", Ok(Arc::new(shown)))];
@@ -259,10 +257,7 @@ impl Gateway {
                 principal: Arc::new(principal),
                 ..ListClient::of(&request)
             };
-            let mut servers: Vec<ServerName> =
-                server.items_of(kind).map(|item| item.server.clone()).collect();
-            servers.sort();
-            servers.dedup();
+            let servers = server.items_of(kind).map(|item| item.server.clone()).collect();
             return Ok(boxed(|| self.report_unavailable(servers, &whose, request.client.era)).await);
         }
         let item = &self.called_item(server, kind, &name, &request).await?;
@@ -282,6 +277,14 @@ impl Gateway {
         let params = request.params.as_deref();
         unambiguous(params, &["uri"])?;
         let uri = required_uri(params)?;
+        if uri == super::unavailable::RESOURCE {
+            let mut servers = Vec::new();
+            for kind in [VirtualKind::Resource, VirtualKind::ResourceTemplate] {
+                servers.extend(server.items_of(kind).map(|item| item.server.clone()));
+            }
+            let whose = ListClient::of(&request);
+            return Ok(boxed(|| self.read_unavailable(servers, &whose, request.client.era)).await);
+        }
         if uri == FULL_INSTRUCTIONS_URI {
             let client = &request.client;
             return Ok(boxed(|| self.read_instructions(server, &client.principal, client.era)).await);

@@ -180,7 +180,7 @@ impl SessionsHandle {
         if session.is_kept() {
             return;
         }
-        let record = SessionRecord::of(session);
+        let record = SessionRecord::of(session, self.shared.cluster.membership().format());
         session.will_be_kept();
         let written = timeout(
             KEEP_TIME_MAX,

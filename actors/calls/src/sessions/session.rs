@@ -61,6 +61,8 @@ pub struct Session {
     pub settled: NewSession,
     /// What the client can do for servers, in short.
     pub(crate) profile: Profile,
+    /// Whether all lists of tools that the client has got declare Troupe's notice in closed output schemas.
+    pub(crate) is_notice_declared: bool,
     /// Whether the session ends with its stream, and cannot move to another node.
     is_bound: bool,
     last_used_ms: AtomicU64,
@@ -114,6 +116,7 @@ impl Session {
             id,
             profile: Profile::of(&settled.client_capabilities),
             settled,
+            is_notice_declared: true,
             is_bound: false,
             last_used_ms: now_ms.into(),
             is_confirmed: false.into(),
@@ -147,8 +150,10 @@ impl Session {
 
     /// A session that another node had, from its record.
     pub(super) fn resumed(id: SessionId, record: SessionRecord, now_ms: u64) -> Self {
+        let is_notice_declared = record.is_notice_declared;
         let (settled, subscriptions) = record.into_parts();
-        let session = Self::new(id, settled, now_ms);
+        let mut session = Self::new(id, settled, now_ms);
+        session.is_notice_declared = is_notice_declared;
         *session.subscriptions.lock() = subscriptions.into_iter().map(|uri| (uri, None)).collect();
         session.touch(now_ms);
         session.will_be_kept();

@@ -6,6 +6,7 @@ use std::sync::Arc;
 
 use parking_lot::Mutex;
 use serde_json::value::RawValue;
+use troupe_policy::guards::with_declared_notice;
 use troupe_protocol::jsonrpc::edit::{self, ObjectEdits, json_string};
 use troupe_protocol::mcp::{Descriptor, Era, ListKind, names};
 use troupe_protocol::server::ServerName;
@@ -183,8 +184,19 @@ fn text_of(
     }
     if kind == ListKind::Tools {
         text = with_exposed_interface(exposed, &raw(&text)?).unwrap_or(text);
+        text = with_room_for_notices(&raw(&text)?).unwrap_or(text);
     }
     Ok(text.into())
+}
+
+/// The tool with an output schema that allows Troupe's notices; `None` if it is unchanged.
+fn with_room_for_notices(tool: &RawValue) -> Option<String> {
+    let schema = with_declared_notice(edit::member(tool, "outputSchema")?)?;
+    let edits = ObjectEdits {
+        set: vec![("outputSchema", schema.into())],
+        remove: Vec::new(),
+    };
+    edit::with_members(tool, &edits)
 }
 
 /// What clients call an entry: a name, or an address.

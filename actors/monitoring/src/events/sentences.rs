@@ -13,7 +13,7 @@ pub type Announcement = (Severity, String);
 const RECORD_EVENTS_MAX: usize = 50;
 
 /// The audited actions that can explain a change in the calls. Operators read these, so `{}` stands only for subjects that they know.
-const CHANGES: [(&str, &str); 29] = [
+const CHANGES: [(&str, &str); 30] = [
     ("server.register", "added the server {}"),
     ("server.import", "imported servers"),
     ("server.change", "changed the server {}"),
@@ -21,6 +21,7 @@ const CHANGES: [(&str, &str); 29] = [
     ("server.disable", "disabled the server {}"),
     ("server.restart", "restarted the server {}"),
     ("server.move", "moved the server {}"),
+    ("server.revert_files", "reverted the files of the server {}"),
     ("server.remove", "removed the server {}"),
     ("virtual.put", "saved the virtual server {}"),
     ("virtual.remove", "removed the virtual server {}"),

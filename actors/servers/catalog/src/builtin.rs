@@ -3,6 +3,10 @@
 use std::io::{self, Cursor};
 use std::sync::{Arc, LazyLock};
 
+use troupe_outbound::runner::{Runner, Tool};
+use troupe_protocol::server::recipe::InputPermission;
+use troupe_protocol::server::{Package, ServerJson, Transport};
+
 use crate::copy::Copy;
 use crate::draft::Draft;
 
@@ -17,6 +21,55 @@ pub(super) static COPY: LazyLock<Option<Arc<Copy>>> = LazyLock::new(|| {
     let copy = copy.inspect_err(|error| tracing::error!(%error, "cannot read the built-in catalogue"));
     copy.ok().map(Arc::new)
 });
+
+/// The packages whose recipes give them no place for files.
+static PACKAGES_WITHOUT_FILES: LazyLock<Vec<Package>> = LazyLock::new(|| {
+    let mut packages = Vec::new();
+    let Some(copy) = &*COPY else {
+        return packages;
+    };
+    for line in copy.entries.iter().flat_map(|entry| copy.line(entry.latest())) {
+        if writes_nothing(&line.manifest) {
+            packages.extend(line.manifest.packages.iter().cloned());
+        }
+    }
+    packages
+});
+
+fn writes_nothing(manifest: &ServerJson) -> bool {
+    let may_write =
+        |input: &InputPermission| matches!(input, InputPermission::Write | InputPermission::WriteFolder);
+    manifest.recipe().is_some_and(|recipe| {
+        !recipe.keeps_files
+            && recipe.permissions.allow_write.is_empty()
+            && !recipe.inputs.values().any(may_write)
+    })
+}
+
+/// Whether a command runs a package, in any version, of which a built-in recipe knows that it keeps no files.
+pub fn keeps_no_files(transport: &Transport) -> bool {
+    let Transport::Stdio { command, args, .. } = transport else {
+        return false;
+    };
+    let Some(runner) = Runner::of(command, args) else {
+        return false;
+    };
+    let [wanted] = runner.packages.as_slice() else {
+        return false;
+    };
+    let registry_type = match runner.tool {
+        Tool::Npm => "npm",
+        Tool::Uv => "pypi",
+    };
+    PACKAGES_WITHOUT_FILES.iter().any(|package| {
+        let version = wanted.strip_prefix(&package.identifier);
+        let is_same = version.is_some_and(|version| version.is_empty() || version.starts_with(['@', '=']));
+        // A recipe's arguments may be the reason, as `--isolated` is for a browser.
+        let arguments = package.package_arguments.iter();
+        let mut fixed = arguments.filter_map(|argument| argument.input.value.as_ref());
+        package.registry_type == registry_type && is_same && fixed.all(|value| runner.args.contains(value))
+    })
+}
 
 pub(super) fn in_memory(texts: &[&str], is_builtin: bool) -> io::Result<Copy> {
     let mut draft = Draft::new(Box::new(Cursor::new(Vec::<u8>::new())));
@@ -56,6 +109,29 @@ mod tests {
                     "{name}: {input}"
                 );
             }
+        }
+    }
+
+    #[test]
+    fn a_recipe_knows_only_of_its_own_package_that_it_keeps_no_files() {
+        for (line, expected) in [
+            ("uvx mcp-server-time --local-timezone UTC", true),
+            ("uvx mcp-server-fetch==1.0", true),
+            ("npx -y @upstash/context7-mcp@latest", true),
+            ("npx -y mcp-server-time", false),
+            ("uvx mcp-server-timesheet", false),
+            ("uvx mcp-server-sqlite", false),
+            ("npx -y @modelcontextprotocol/server-filesystem", false),
+            ("npx @playwright/mcp", false),
+        ] {
+            let mut words = line.split(' ').map(str::to_owned);
+            let transport = Transport::Stdio {
+                command: words.next().unwrap(),
+                args: words.collect(),
+                cwd: None,
+                env: Default::default(),
+            };
+            assert_eq!(keeps_no_files(&transport), expected, "{line}");
         }
     }
 

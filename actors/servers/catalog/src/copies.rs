@@ -1,13 +1,13 @@
 //! The copies of this node: their files, and how they follow the records. No file is in memory as a whole.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, HashSet};
 use std::fs::{self, File};
-use std::path::PathBuf;
+use std::io;
+use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
-use futures::future::BoxFuture;
-use troupe_protocol::id::NodeId;
+use troupe_blobs::{BlobError, BlobOwner, BlobService, Pins};
 use troupe_protocol::server::ServerName;
 use troupe_protocol::server::catalog::OFFICIAL_REGISTRY;
 use troupe_runtime::Deadline;
@@ -17,20 +17,10 @@ use crate::copy::Copy;
 use crate::draft::Draft;
 use crate::{CatalogRecord, Catalogs, blocking, builtin};
 
-const FOLDER: &str = "catalogs";
-const FETCH_WITHIN: Duration = Duration::from_secs(60);
-
-/// Brings copies from other nodes.
-pub trait CopyCarrier: Send + Sync {
-    /// Writes the copy that a node has into a new file.
-    fn download(
-        &self,
-        from: NodeId,
-        id: BlobId,
-        to: PathBuf,
-        deadline: Deadline,
-    ) -> BoxFuture<'static, Result<(), String>>;
-}
+/// Releases up to 0.4 kept the copies in this folder.
+const FORMER_FOLDER: &str = "catalogs";
+/// Timeout for asking all other nodes.
+const FETCH_WITHIN: Duration = Duration::from_secs(180);
 
 /// A copy from a file.
 #[derive(Clone)]
@@ -60,12 +50,22 @@ pub(super) struct Opened {
     pub is_official: bool,
 }
 
-impl Catalogs {
-    /// Sets how copies are fetched from other nodes.
-    pub fn set_carrier(&self, carrier: Arc<dyn CopyCarrier>) {
-        self.carrier.get_or_init(|| carrier);
+impl BlobOwner for Catalogs {
+    /// The copies of the records, and older ones that serve in their place.
+    fn needed(&self) -> Result<HashSet<BlobId>, BlobError> {
+        self.recorded.read(|by_name| {
+            let mut needed: HashSet<BlobId> = by_name.values().cloned().collect();
+            for (name, held) in self.copies.load().iter() {
+                if by_name.contains_key(name.as_str()) {
+                    needed.insert(held.id.clone());
+                }
+            }
+            needed
+        })
     }
+}
 
+impl Catalogs {
     pub(super) fn open(&self, name: ServerName, record: &CatalogRecord) -> Opened {
         let (copy, is_partial) = match self.copies.load().get(&name) {
             _ if record.is_builtin => (builtin::COPY.as_ref().cloned(), false),
@@ -84,19 +84,6 @@ impl Catalogs {
         }
     }
 
-    /// The file of a copy, for another node.
-    pub async fn file(&self, id: &BlobId) -> Option<tokio::fs::File> {
-        tokio::fs::File::open(self.path(id)).await.ok()
-    }
-
-    fn folder(&self) -> PathBuf {
-        self.parts.store.folder().join(FOLDER)
-    }
-
-    pub(super) fn path(&self, id: &BlobId) -> PathBuf {
-        self.folder().join(id.as_str())
-    }
-
     pub(super) fn loaded(&self, id: &BlobId) -> Option<Arc<Copy>> {
         let copies = self.copies.load();
         let held = copies.values().find(|held| held.id == *id)?;
@@ -110,83 +97,60 @@ impl Catalogs {
         self.copies.store(Arc::new(copies));
     }
 
-    /// Writes and opens a copy. Needs the lock `changing`.
-    pub(super) async fn keep_draft(&self, draft: Draft) -> Result<(BlobId, Arc<Copy>), String> {
-        let write = |path: PathBuf| blocking(move || draft.write_to(File::create(path)?));
-        let kept = self.keep(write).await;
-        kept.map_err(|error| format!("cannot write the copy ({error})"))
-    }
-
-    /// Has a file written, names it by its hash, and opens it.
-    async fn keep<F: Future<Output = Result<(), String>>>(
-        &self,
-        write: impl FnOnce(PathBuf) -> F,
-    ) -> Result<(BlobId, Arc<Copy>), String> {
-        let folder = self.folder();
-        let unfinished = folder.join(format!("unfinished-{:016x}", fastrand::u64(..)));
-        tokio::fs::create_dir_all(&folder)
-            .await
-            .map_err(|error| error.to_string())?;
-        let (written, path) = (write(unfinished.clone()).await, unfinished.clone());
-        let named = blocking(move || {
-            written.map_err(std::io::Error::other)?;
-            let file = File::open(&path)?;
-            file.sync_all()?;
-            let id = BlobId::of_reader(file)?;
-            fs::rename(&path, folder.join(id.as_str()))?;
-            Ok(id)
-        })
-        .await;
-        // Only a failure leaves it.
-        let _ = tokio::fs::remove_file(unfinished).await;
-        let id = named?;
+    /// Writes and opens a copy. Its file stays while the pins are held.
+    pub(super) async fn keep_draft(&self, draft: Draft) -> Result<(BlobId, Arc<Copy>, Pins), String> {
+        let failed = |error| format!("cannot write the copy ({error})");
+        let blobs = self.parts.blobs.clone();
+        let write = move || {
+            blobs
+                .put_with(|file| draft.write_to(file))
+                .map_err(io::Error::other)
+        };
+        let (id, pins) = blocking(write).await.map_err(failed)?;
         let copy = match self.loaded(&id) {
             Some(copy) => copy,
-            None => self.open_file(&id).await?,
+            None => self.open_file(&id).await.map_err(failed)?,
         };
-        Ok((id, copy))
+        Ok((id, copy, pins))
     }
 
     async fn open_file(&self, id: &BlobId) -> Result<Arc<Copy>, String> {
-        let path = self.path(id);
+        let path = self.parts.blobs.path(id);
         blocking(move || Copy::open(Box::new(File::open(path)?), false).map(Arc::new)).await
     }
 
     /// Opens the copy in the data folder, or that of another node.
     async fn obtain(&self, id: &BlobId) -> Option<Arc<Copy>> {
-        let path = self.path(id);
-        let own_file = blocking(move || BlobId::of_reader(File::open(path)?)).await;
-        if own_file.is_ok_and(|found| found == *id) {
-            return self.open_file(id).await.ok();
+        let blobs = &self.parts.blobs;
+        let deadline = Deadline::within(FETCH_WITHIN);
+        if let Err(error) = blobs.fetch(id, &blobs.other_nodes(), deadline).await {
+            tracing::debug!(%error, "this node has no copy of a catalogue yet");
+            return None;
         }
-        let (membership, own) = (self.parts.cluster.membership(), self.parts.cluster.node_id());
-        let others: Vec<_> = membership
-            .eligible()
-            .map(|member| member.id)
-            .filter(|node| *node != own)
-            .collect();
-        for node in others {
-            let carrier = self.carrier.get()?;
-            let download = |path| carrier.download(node, id.clone(), path, Deadline::within(FETCH_WITHIN));
-            if let Ok((fetched, copy)) = self.keep(download).await
-                && fetched == *id
-            {
-                return Some(copy);
-            }
+        self.open_file(id).await.ok()
+    }
+
+    /// Moves the copies of an earlier release to the blobs. Returns whether none is left.
+    async fn adopt_former_copies(&self) -> bool {
+        let blobs = self.parts.blobs.clone();
+        let folder = self.parts.store.folder().join(FORMER_FOLDER);
+        let adopted = blocking(move || move_to_blobs(&folder, &blobs)).await;
+        if let Err(error) = &adopted {
+            tracing::warn!(%error, "cannot move the copies of catalogues; trying again later");
         }
-        None
+        adopted.is_ok()
     }
 
     /// Makes the copies those of the records. An older copy serves while a newer one is out of reach. Returns whether all are current.
     pub async fn follow(&self) -> bool {
         let _changing = self.changing.lock().await;
-        let (mut copies, mut are_current) = (BTreeMap::new(), true);
+        let mut copies = BTreeMap::new();
+        let mut are_current = self.adopt_former_copies().await;
         let mut records: Vec<_> = self.all().collect();
         records.retain(|(_, record)| !record.is_builtin);
-        let mut used: Vec<_> = records
-            .iter()
-            .map(|(_, record)| self.path(&record.copy))
-            .collect();
+        // A record may change again before its copy serves.
+        let ids: Vec<BlobId> = records.iter().map(|(_, record)| record.copy.clone()).collect();
+        let _pinned = self.parts.blobs.pin(&ids);
         for (name, record) in records {
             let current = match self.loaded(&record.copy) {
                 None => self.obtain(&record.copy).await,
@@ -195,17 +159,29 @@ impl Catalogs {
             are_current &= current.is_some();
             let held = current.map(|copy| Held::new(&record, copy));
             if let Some(held) = held.or_else(|| self.copies.load().get(&name).cloned()) {
-                used.push(self.path(&held.id));
                 copies.insert(name, held);
             }
         }
-        self.copies.store(Arc::new(copies));
-        for file in fs::read_dir(self.folder()).into_iter().flatten().flatten() {
-            if !used.contains(&file.path()) {
-                // The next change tries again.
-                let _ = tokio::fs::remove_file(file.path()).await;
-            }
+        let before = self.copies.swap(Arc::new(copies));
+        if before.values().any(|held| self.loaded(&held.id).is_none()) {
+            self.parts.blobs.sweep_now().await;
         }
         are_current
     }
+}
+
+/// Each file is removed only after its blob is durable. The next sweep removes the blobs that no record names.
+fn move_to_blobs(folder: &Path, blobs: &BlobService) -> io::Result<()> {
+    let entries = match fs::read_dir(folder) {
+        Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(()),
+        entries => entries?,
+    };
+    for entry in entries {
+        let path = entry?.path();
+        let mut former = File::open(&path)?;
+        let stored = blobs.put_with(|file| io::copy(&mut former, file).map(drop));
+        drop(stored.map_err(io::Error::other)?);
+        fs::remove_file(path)?;
+    }
+    fs::remove_dir(folder)
 }

@@ -28,8 +28,8 @@ mod source;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
+use std::sync::Arc;
 use std::sync::atomic::AtomicUsize;
-use std::sync::{Arc, OnceLock};
 
 use arc_swap::ArcSwap;
 use serde::{Deserialize, Serialize};
@@ -39,11 +39,12 @@ use troupe_protocol::server::catalog::Catalog;
 use troupe_protocol::server::recipe::BUILTIN_CATALOG;
 use troupe_protocol::time::Timestamp;
 
-pub use copies::CopyCarrier;
+pub use builtin::keeps_no_files;
 use copies::Held;
 pub use error::CatalogError;
 use requests::StoredRequest;
 use source::{Position, Source};
+use troupe_blobs::{BlobService, RecordedBlobs};
 use troupe_cluster::ClusterHandle;
 use troupe_connections::upstream::UpstreamsHandle;
 use troupe_registry::RegistryHandle;
@@ -123,6 +124,7 @@ pub fn open_trees(store: &Store) -> (ReplicatedTree<CatalogRecord>, ReplicatedTr
 /// What catalogues need.
 pub struct CatalogParts {
     pub store: Store,
+    pub blobs: BlobService,
     pub cluster: ClusterHandle,
     pub vault: VaultHandle,
     pub registry: RegistryHandle,
@@ -133,11 +135,11 @@ pub struct CatalogParts {
 pub struct Catalogs {
     parts: CatalogParts,
     records: ReplicatedTree<CatalogRecord>,
+    recorded: RecordedBlobs<CatalogRecord, BlobId>,
     requests: ReplicatedTree<StoredRequest>,
     pending_requests: AtomicUsize,
-    carrier: OnceLock<Arc<dyn CopyCarrier>>,
     copies: ArcSwap<BTreeMap<ServerName, Held>>,
-    /// Held while files are written or removed.
+    /// Held while the copies that serve are changed.
     changing: tokio::sync::Mutex<()>,
     /// The servers that are being installed.
     installing: parking_lot::Mutex<BTreeSet<ServerName>>,
@@ -146,16 +148,18 @@ pub struct Catalogs {
 impl Catalogs {
     pub fn new(parts: CatalogParts) -> Arc<Self> {
         let (records, requests) = open_trees(&parts.store);
-        Arc::new(Self {
+        let catalogs = Arc::new(Self {
             parts,
+            recorded: RecordedBlobs::new(records.clone(), |record| record.copy),
             records,
             requests,
             pending_requests: AtomicUsize::new(0),
-            carrier: OnceLock::new(),
             copies: ArcSwap::default(),
             changing: tokio::sync::Mutex::default(),
             installing: parking_lot::Mutex::default(),
-        })
+        });
+        catalogs.parts.blobs.register(Arc::<Self>::downgrade(&catalogs));
+        catalogs
     }
 
     fn all(&self) -> impl Iterator<Item = (ServerName, CatalogRecord)> + use<> {

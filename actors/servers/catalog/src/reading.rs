@@ -152,7 +152,7 @@ impl Catalogs {
                 start = Position::start_of(Pass::Deletions(earlier.refreshed_at));
                 only = Some(OfficialStatus::Deleted);
             }
-            let path = self.path(&earlier.copy);
+            let path = self.parts.blobs.path(&earlier.copy);
             draft = blocking(move || draft.add_copy(&path, only).map(|()| draft)).await?;
         }
         let has_steps = earlier.is_none_or(|earlier| earlier.unread.is_some());
@@ -195,7 +195,7 @@ impl Catalogs {
         replaces: Option<RecordVersion>,
     ) -> Result<Catalog, CatalogError> {
         let _changing = self.changing.lock().await;
-        let (id, copy) = self.keep_draft(draft).await.map_err(CatalogError::Unreadable)?;
+        let (id, copy, _pinned) = self.keep_draft(draft).await.map_err(CatalogError::Unreadable)?;
         (record.copy, record.entries) = (id, copy.count());
         self.write(name, &record, replaces).await?;
         self.serve(name, &record, copy);

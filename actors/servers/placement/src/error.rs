@@ -2,6 +2,7 @@
 
 use std::io;
 
+use troupe_blobs::BlobError;
 use troupe_cluster::ClusterError;
 use troupe_protocol::error::{Code, Coded};
 use troupe_protocol::server::ServerName;
@@ -57,6 +58,12 @@ pub enum PlacementError {
     Overtaken,
     #[error("its calls leave no pause for a copy")]
     Busy,
+    #[error("too much changes at once: the copy would pause the server for too long")]
+    PauseTooLong,
+    #[error(
+        "server {0} has no earlier files to go back to. They are kept for seven days after a failover from a copy that was made during a call; for older files, restore a backup"
+    )]
+    NothingToRevert(ServerName),
     #[error("its files changed while they were copied")]
     Changed,
     #[error("a copy of its files is damaged")]
@@ -65,6 +72,8 @@ pub enum PlacementError {
     Start(String),
     #[error("access to its files failed ({0})")]
     Io(#[from] io::Error),
+    #[error(transparent)]
+    Blob(#[from] BlobError),
     #[error(transparent)]
     Cluster(#[from] ClusterError),
     #[error(transparent)]
@@ -88,7 +97,11 @@ impl Coded for PlacementError {
             | Self::NotRestored(_)
             | Self::NotHere => Code::PlacedElsewhere,
             Self::MoveFailed { .. } | Self::Start(_) => Code::UpstreamUnreachable,
-            Self::Busy | Self::Changed | Self::Damaged | Self::Io(_) => Code::StoreUnavailable,
+            Self::NothingToRevert(_) => Code::NotFound,
+            Self::Blob(error) => error.code(),
+            Self::Busy | Self::PauseTooLong | Self::Changed | Self::Damaged | Self::Io(_) => {
+                Code::StoreUnavailable
+            }
             Self::Overtaken => Code::WriteConflict,
             Self::Cluster(error) => error.code(),
             Self::Registry(error) => error.code(),

@@ -21,10 +21,11 @@ const INSTALL_AGAIN_AFTER: Duration = Duration::from_secs(60);
 const START_WITHIN: Duration = Duration::from_secs(60);
 
 /// One of each kind runs at a time for a server.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
+#[derive(Debug, Clone, PartialEq, Eq, Hash)]
 enum Chore {
-    /// Claims and copies the files of a server that runs here.
+    /// Claims the files of a server that runs here, and records their copy.
     HoldFiles,
+    CopyHome(String),
     /// Only one replica is started by health checks.
     StartReplica,
     MoveHere,
@@ -62,7 +63,7 @@ pub(crate) async fn run(shared: Arc<Shared>) {
                 continue;
             };
             for chore in shared.chores(entry, placement, tidies) {
-                if begun.insert((entry.name.clone(), chore)) {
+                if begun.insert((entry.name.clone(), chore.clone())) {
                     running.push(shared.carry_out(entry.name.clone(), chore));
                 }
             }
@@ -82,6 +83,9 @@ impl Shared {
             chores.push(Chore::MoveHere);
         } else if placement.nodes.contains(&self.own) && self.is_here(&entry.name) {
             chores.push(Chore::HoldFiles);
+            if operation.sandbox.is_some() {
+                chores.extend(self.homes_to_copy(&entry.name).into_iter().map(Chore::CopyHome));
+            }
             if operation.stateless && operation.enabled && !self.upstreams.is_started_here(&entry.name) {
                 chores.push(Chore::StartReplica);
             }
@@ -107,8 +111,9 @@ impl Shared {
     }
 
     async fn carry_out(&self, name: ServerName, chore: Chore) -> (ServerName, Chore) {
-        let done = match chore {
+        let done = match &chore {
             Chore::HoldFiles => self.hold_files(&name).await,
+            Chore::CopyHome(home) => self.copy_home(&name, home).await,
             Chore::StartReplica => {
                 let started = self
                     .upstreams
@@ -134,7 +139,7 @@ impl Shared {
         if !self.placed(name)?.0.stays_with_files && self.upstreams.processes(name).are_running() {
             let _ = self.install_ahead(name).await; // the copy does not depend on it
         }
-        self.renew_copy(name).await
+        self.publish_copy(name).await
     }
 
     /// Installs a server's packages before they are needed.

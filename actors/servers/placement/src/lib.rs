@@ -33,6 +33,7 @@ use std::path::{Path, PathBuf};
 use std::sync::{Arc, Weak};
 use std::time::SystemTime;
 
+use troupe_blobs::BlobOwner;
 use troupe_connections::upstream::Homes;
 use troupe_protocol::api::Warning;
 use troupe_protocol::server::{ServerMove, ServerName, ServerPlacement};
@@ -63,6 +64,8 @@ impl PlacementHandle {
         let shared = Arc::new(Shared::new(parts));
         let homes: Weak<Shared> = Arc::downgrade(&shared);
         shared.upstreams.keep_files_with(homes as Weak<dyn Homes>);
+        let owner: Weak<Shared> = Arc::downgrade(&shared);
+        shared.blobs.register(owner as Weak<dyn BlobOwner>);
         Self(shared)
     }
 
@@ -98,6 +101,15 @@ impl PlacementHandle {
             .ok_or_else(|| PlacementError::NotPlaced(name.clone()))
     }
 
+    /// After a failover from a copy that was made during a call, brings back the last one made between calls. The files that it
+    /// replaces are set aside.
+    ///
+    /// # Errors
+    /// When there is no such copy, or the server's node does not answer.
+    pub async fn revert_files(&self, name: &ServerName) -> Result<(), PlacementError> {
+        self.0.revert_files(name).await
+    }
+
     /// Deletes expired belongings and renews the copies of changed homes, ahead of the timers.
     ///
     /// # Errors
@@ -111,7 +123,7 @@ impl PlacementHandle {
         home::expiry::delete_expired(&self.0).await
     }
 
-    /// The archives of homes that this node is going to remove. Blocks.
+    /// The files of copies that this node is going to remove. Their chunks go afterwards. Blocks.
     pub fn outdated_copies(&self) -> Vec<PathBuf> {
         let servers = self.sandboxed_servers();
         servers
@@ -152,7 +164,7 @@ impl PlacementHandle {
         self.0.restore_home(saved, archive).await
     }
 
-    /// Removes the private homes of these identities from this node, and the archives with them, except those made from `spared_from`
+    /// Removes the private homes of these identities from this node, and the copies with them, except those made from `spared_from`
     /// on. Returns false while a server's only copy has such a home: its holder replaces the copy, and a later call removes it.
     ///
     /// # Errors

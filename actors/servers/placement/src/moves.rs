@@ -173,19 +173,19 @@ impl Shared {
         }
         // A node that has just started is up before it has all its links, and before it answers.
         let patience = Deadline::within(self.cluster.with_stall(TARGET_ANSWERS_WITHIN));
-        let reports = loop {
-            match self.reports_of(member.id, std::slice::from_ref(needs)).await {
-                Ok(reports) => break reports,
-                Err(_) if patience.is_over() => return Err(unfit("that node does not respond".to_owned())),
-                Err(_) => tokio::time::sleep(ASK_AGAIN_AFTER).await,
+        let report = loop {
+            let reports = self.reports_of(member.id, std::slice::from_ref(needs)).await;
+            let missing = match reports.map(|mut reports| reports.pop().flatten()) {
+                Ok(Some(report)) => break report,
+                Ok(None) => "that node is still checking whether it can run the server; retry",
+                Err(_) => "that node does not respond",
+            };
+            if patience.is_over() {
+                return Err(unfit(missing.to_owned()));
             }
+            tokio::time::sleep(ASK_AGAIN_AFTER).await;
         };
-        match reports
-            .into_iter()
-            .flatten()
-            .next()
-            .and_then(|report| report.cannot_run)
-        {
+        match report.cannot_run {
             Some(reason) => Err(unfit(reason)),
             None => Ok(member.id),
         }

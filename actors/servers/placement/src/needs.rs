@@ -2,13 +2,13 @@
 
 use troupe_protocol::cluster::{Member, Membership, Placement};
 use troupe_protocol::id::NodeId;
-use troupe_protocol::server::{ServerEntry, ServerName};
+use troupe_protocol::server::{DataPath, ServerEntry, ServerName};
 use troupe_protocol::time::Timestamp;
 
 use crate::record::{FilesRecord, Trouble, key_of};
 
 /// A server that is a process.
-#[derive(Debug, Clone)]
+#[derive(Debug, Clone, PartialEq)]
 pub(crate) struct Needs {
     pub name: ServerName,
     pub folder: String,
@@ -27,14 +27,17 @@ pub(crate) struct Needs {
     /// Its record, if it has ever had a private home folder.
     pub files: Option<FilesRecord>,
     pub written_on: Option<NodeId>,
+    pub data_path: DataPath,
 }
 
 /// Files that do not follow a failover.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub(crate) enum LocalFiles {
     #[error("it may write to a path on that node")]
     WritePath,
-    #[error("it has written to the disk of that node during a call")]
+    #[error("its {0} names a file or folder of that node")]
+    Named(String),
+    #[error("it has written to the disk of that node during a call, or shortly after one")]
     Written,
     #[error("its private home folder is larger than upstream.home_bytes_max")]
     TooLarge,
@@ -76,6 +79,7 @@ impl Needs {
             is_shared: operation.sharing.is_shared() && operation.accounts.are_shared(),
             stays_with_files: operation.stays_with_files,
             written_on: files.as_ref().and_then(|files| files.written_on),
+            data_path: operation.data_path.clone().unwrap_or_default(),
             files: files.filter(FilesRecord::has_home),
         })
     }
@@ -116,7 +120,7 @@ impl Needs {
 
     /// Whether evidence of writes is still looked for.
     pub fn is_watched(&self) -> bool {
-        !self.is_sandboxed && !self.is_stateless && self.local_files().is_none()
+        !self.is_sandboxed && !self.is_stateless && self.written_on.is_none()
     }
 
     /// Its files that no move carries.
@@ -127,6 +131,8 @@ impl Needs {
             Some(LocalFiles::WritePath)
         } else if self.is_sandboxed {
             self.spreads_people().then_some(LocalFiles::Scattered)
+        } else if let Some(named_by) = &self.data_path.named_by {
+            Some(LocalFiles::Named(named_by.clone()))
         } else {
             self.written_on.map(|_| LocalFiles::Written)
         }
@@ -143,10 +149,17 @@ impl Needs {
         local.or(is_too_large.then_some(LocalFiles::TooLarge))
     }
 
-    /// The node with the files that it has written without a sandbox, if they bind it.
-    pub fn bound_by_writes_to(&self) -> Option<NodeId> {
-        self.written_on
-            .filter(|_| self.binding() == Some(LocalFiles::Written))
+    /// Whether `on` can move it although it is bound: that setting precedes a path which the server has only named.
+    pub fn yields_to_on(&self) -> bool {
+        self.written_on.is_none() && matches!(self.binding(), Some(LocalFiles::Named(_)))
+    }
+
+    /// The node with the files that it has written or named without a sandbox, if they bind it.
+    pub fn bound_to(&self) -> Option<NodeId> {
+        match self.binding()? {
+            LocalFiles::Named(_) | LocalFiles::Written => self.written_on.or(self.data_path.node),
+            LocalFiles::WritePath | LocalFiles::TooLarge | LocalFiles::Scattered => None,
+        }
     }
 
     /// Which private home folders its callers get; `None` unless they belong to the cluster.

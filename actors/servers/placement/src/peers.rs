@@ -1,4 +1,6 @@
-//! Answers the questions of other nodes.
+//! Answers the questions of other nodes. `checks` has the part of a report that may be slow.
+
+mod checks;
 
 use std::sync::Arc;
 
@@ -17,17 +19,20 @@ use crate::error::PlacementError;
 use crate::plan::Report;
 use crate::shared::Shared;
 use crate::wire::{Question, TOPIC, json};
+use checks::Checks;
 
 const REASON_CHARS_MAX: usize = 200;
 
 pub(crate) fn serve(shared: &Arc<Shared>) {
     let weak = Arc::downgrade(shared);
+    let checks = Arc::new(Checks::default());
     let answer = move |question: Bytes, context: EntityContext| -> BoxFuture<'static, _> {
         let shared = weak.upgrade();
+        let checks = Arc::clone(&checks);
         Box::pin(async move {
             let AsJson(question) = decode(&question)?;
             let shared = shared.ok_or_else(ServiceError::stopping)?;
-            let answer = shared.answer(question, context.deadline).await;
+            let answer = shared.answer(question, &checks, context.deadline).await;
             answer.map_err(|error| ServiceError::new(error.code(), error.to_string()))
         })
     };
@@ -35,9 +40,14 @@ pub(crate) fn serve(shared: &Arc<Shared>) {
 }
 
 impl Shared {
-    async fn answer(&self, question: Question, deadline: Deadline) -> Result<Bytes, PlacementError> {
+    async fn answer(
+        &self,
+        question: Question,
+        checks: &Checks,
+        deadline: Deadline,
+    ) -> Result<Bytes, PlacementError> {
         match question {
-            Question::Reports(servers) => json(&self.own_reports(&servers, deadline).await?),
+            Question::Reports(servers) => json(&self.own_reports(&servers, checks, deadline).await?),
             Question::Release(server, epoch) => {
                 self.cluster.wait_for_epoch(epoch, deadline).await?;
                 json(&self.release(&server).await?)
@@ -45,38 +55,56 @@ impl Shared {
             Question::Copy(server) => json(&self.copy_for_backup(&server).await?),
             Question::Keep(server, copy) => json(&self.fetch(&server, &copy).await?),
             Question::Piece(server, id, offset) => Ok(self.read_piece(&server, &id, offset).await?.into()),
+            Question::Revert(server) => json(&self.revert_here(&server).await?),
         }
     }
 
     async fn own_reports(
         &self,
         servers: &[(ServerName, Timestamp)],
+        checks: &Checks,
         deadline: Deadline,
     ) -> Result<Vec<Option<Report>>, PlacementError> {
         // Without a lease, this node may have missed that a server was elsewhere, and still have its former process.
         if !self.cluster.holds_lease() {
             return Err(PlacementError::NotHere);
         }
-        let is_known = |(name, registered_at): &(ServerName, Timestamp)| {
+        // The other half is for the answer, with whatever is known by then.
+        let deadline = Deadline::within(deadline.remaining() / 2);
+        let entry_of = |(name, registered_at): &(ServerName, Timestamp)| {
             let entry = self.registry.view().get(name.as_str());
-            entry.is_some_and(|entry| entry.created_at == *registered_at)
+            entry.filter(|entry| entry.created_at == *registered_at)
         };
-        if !servers.iter().all(is_known) {
-            self.registry.linearized_view(deadline).await?;
+        if servers.iter().any(|server| entry_of(server).is_none())
+            && let Err(error) = self.registry.linearized_view(deadline).await
+        {
+            tracing::debug!(%error, "cannot report on the newest servers yet");
         }
-        let mut reports = Vec::with_capacity(servers.len());
+        checks.forget_removed_servers(self);
+        let mut begun = Vec::with_capacity(servers.len());
         for server in servers {
-            let (name, registered_at) = server;
-            let cannot_run = self.upstreams.cannot_run(name).await;
-            let report = Report {
-                cannot_run: cannot_run.map(|reason| shortened(&reason, REASON_CHARS_MAX)),
-                is_started: self.upstreams.is_started_here(name) && self.may_have_started(name),
-                is_idle: self.upstreams.is_idle_here(name),
-                has_home_folder: self
-                    .folders(name)
-                    .is_ok_and(|folders| folders.has_home_of(*registered_at)),
-            };
-            reports.push(is_known(server).then_some(report));
+            begun.push(entry_of(server).map(|entry| checks.begin(self, entry)));
+        }
+        let mut found = Vec::with_capacity(servers.len());
+        for check in begun {
+            found.push(match check {
+                Some(check) => check.findings(deadline).await,
+                None => None,
+            });
+        }
+        checks.log_late_ones();
+        let mut reports = Vec::with_capacity(servers.len());
+        for ((name, _), findings) in servers.iter().zip(found) {
+            reports.push(findings.map(|findings| {
+                Report {
+                    cannot_run: findings
+                        .cannot_run
+                        .map(|reason| shortened(&reason, REASON_CHARS_MAX)),
+                    is_started: self.upstreams.is_started_here(name) && self.may_have_started(name),
+                    is_idle: self.upstreams.is_idle_here(name),
+                    has_home_folder: findings.has_home_folder,
+                }
+            }));
         }
         Ok(reports)
     }

@@ -1,4 +1,7 @@
-//! The leader's loop: asks the nodes about the servers, plans, and writes the placements that have changed.
+//! The leader's loop: asks the nodes about the servers, plans, and writes the placements that have changed. `resting` has the
+//! servers that a round leaves out.
+
+mod resting;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -17,11 +20,12 @@ use crate::needs::Needs;
 use crate::plan::{Loads, Plan, Report};
 use crate::record::{key_of, key_of_removed};
 use crate::shared::{Shared, now};
+use resting::Resting;
 
 /// The pause between two rounds while something waits for a node.
 const UNSETTLED_PAUSE: Duration = Duration::from_millis(500);
-/// Otherwise: programs and paths come and go without notice.
-const SETTLED_PAUSE: Duration = Duration::from_secs(30);
+/// A node that has just started or failed gives no reports for a moment.
+const SILENCE_LOGGED_AFTER: Duration = Duration::from_secs(10);
 /// So that the changes fit into one entry of the log.
 const CHANGES_AT_ONCE_MAX: usize = 32;
 
@@ -29,14 +33,24 @@ struct Planner {
     shared: Arc<Shared>,
     /// Since when this node has seen each member up, in that start of the member.
     up_since: BTreeMap<(NodeId, Generation), Instant>,
+    resting: Resting,
+    /// The members that gave no reports in the last round.
+    silent: BTreeMap<NodeId, Silence>,
+}
+
+struct Silence {
+    since: Instant,
+    is_logged: bool,
 }
 
 /// Never returns.
 pub(crate) async fn run(shared: Arc<Shared>) {
     let (mut epochs, mut servers) = (shared.cluster.epochs(), shared.registry.subscribe());
     let mut planner = Planner {
-        shared,
         up_since: BTreeMap::new(),
+        resting: Resting::new(shared.cluster.membership()),
+        silent: BTreeMap::new(),
+        shared,
     };
     loop {
         epochs.mark_unchanged();
@@ -58,10 +72,11 @@ impl Planner {
     async fn round(&mut self) -> Result<Duration, PlacementError> {
         let membership = self.shared.cluster.membership();
         let long_up = self.note_members(&membership);
-        let shared = &self.shared;
+        let shared = Arc::clone(&self.shared);
         // A member that has not started since release 0.3 may have homes that it has not claimed. Until it has, servers keep the
         // nodes that their names give them.
         if membership.format() < ClusterFormat::V4 || !shared.cluster.leads() {
+            self.silent.clear();
             // An election changes no epoch.
             return Ok(UNSETTLED_PAUSE);
         }
@@ -78,10 +93,6 @@ impl Planner {
                 || needs.former_placement(&membership).is_some();
             needs.is_enabled || may_have_files || is_placed
         });
-        let reports = self.reports(&membership, &servers).await;
-        if shared.cluster.membership().epoch != membership.epoch {
-            return Ok(Duration::ZERO);
-        }
         let current = |needs: &Needs| {
             let placement = membership.placements.get(needs.name.as_str())?;
             (placement.registered_at == needs.registered_at).then_some(&**placement)
@@ -94,7 +105,21 @@ impl Planner {
         {
             loads.add(placement);
         }
-        let (mut changes, mut is_settled) = (Vec::new(), true);
+        let revision_of = |needs: &Needs| {
+            let entry = registry.entry(needs.name.as_str());
+            entry.map_or(0, |entry| entry.revision)
+        };
+        self.resting.begin_round(&membership);
+        servers.retain(|needs| {
+            current(needs)
+                .is_none_or(|placement| !self.resting.contains(needs, revision_of(needs), placement))
+        });
+        let reports = self.reports(&membership, &servers).await;
+        if shared.cluster.membership().epoch != membership.epoch {
+            return Ok(Duration::ZERO);
+        }
+        let mut changes = Vec::new();
+        let mut are_all_settled = true;
         for (needs, reports) in servers.iter().zip(&reports) {
             let before = current(needs);
             before
@@ -113,17 +138,25 @@ impl Planner {
                 .as_ref()
                 .filter(|_| needs.is_enabled)
                 .inspect(|after| loads.add(after));
-            is_settled &=
-                reports.len() >= membership.eligible().count() && after.as_ref().is_none_or(is_at_rest);
-            if let Some(after) = after.filter(|after| Some(after) != before) {
+            let have_all_reported = membership
+                .eligible()
+                .all(|member| reports.contains_key(&member.id));
+            let is_settled = have_all_reported && after.as_ref().is_none_or(is_at_rest);
+            are_all_settled &= is_settled;
+            let Some(after) = after else {
+                continue;
+            };
+            if Some(&after) != before {
                 changes.push((needs, before, after));
+            } else if is_settled {
+                self.resting.insert(needs, revision_of(needs), &after);
             }
         }
         for changes in changes.chunks(CHANGES_AT_ONCE_MAX) {
             self.write(&membership, changes).await?;
         }
-        Ok(if is_settled {
-            SETTLED_PAUSE
+        Ok(if are_all_settled {
+            self.resting.remaining()
         } else {
             UNSETTLED_PAUSE
         })
@@ -145,12 +178,13 @@ impl Planner {
     }
 
     /// For each server, the reports of the nodes that answer.
-    async fn reports(&self, membership: &Membership, servers: &[Needs]) -> Vec<BTreeMap<NodeId, Report>> {
+    async fn reports(&mut self, membership: &Membership, servers: &[Needs]) -> Vec<BTreeMap<NodeId, Report>> {
+        let shared = &self.shared;
         let nodes = membership
             .members
             .keys()
             .filter(|node| membership.is_alive(**node));
-        let asking = nodes.map(|node| async move { (*node, self.shared.reports_of(*node, servers).await) });
+        let asking = nodes.map(|node| async move { (*node, shared.reports_of(*node, servers).await) });
         let mut reports = vec![BTreeMap::new(); servers.len()];
         // A node that has just failed must not delay the failover by its silence.
         let mut epochs = self.shared.cluster.epochs();
@@ -164,12 +198,36 @@ impl Planner {
             answers = join_all(asking) => answers,
             true = outdated => Vec::new(),
         };
+        self.log_silent_nodes(&answers);
         for (node, answer) in answers {
             for (of_server, report) in reports.iter_mut().zip(answer.unwrap_or_default()) {
                 of_server.extend(report.map(|report| (node, report)));
             }
         }
         reports
+    }
+
+    /// Logs each lasting silence once.
+    fn log_silent_nodes<T>(&mut self, answers: &[(NodeId, Result<T, PlacementError>)]) {
+        let mut earlier = std::mem::take(&mut self.silent);
+        for (node, answer) in answers {
+            let Err(error) = answer else {
+                continue;
+            };
+            let mut silence = earlier.remove(node).unwrap_or_else(|| Silence {
+                since: Instant::now(),
+                is_logged: false,
+            });
+            if !silence.is_logged && silence.since.elapsed() >= SILENCE_LOGGED_AFTER {
+                silence.is_logged = true;
+                tracing::warn!(
+                    node = self.shared.cluster.name_of(*node),
+                    %error,
+                    "a node does not report which servers it can run, so it gets no further ones"
+                );
+            }
+            self.silent.insert(*node, silence);
+        }
     }
 
     async fn write(

@@ -41,12 +41,14 @@ pub struct FilesRecord {
     /// Whether the copy comes from a backup, and replaces the holder's files.
     pub(crate) is_restored: bool,
     pub(crate) copy: Option<HomeCopy>,
-    /// The copies with which the latest holders began. A former holder deletes a folder with this content.
+    /// The IDs of the archives with which the latest holders began. A former holder deletes a folder with this content.
     pub(crate) began_from: Vec<BlobId>,
     pub(crate) trouble: Option<Trouble>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) revertible: Option<Revertible>,
 }
 
-/// An archive of a server's private home folders.
+/// A copy of a server's private home folders.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct HomeCopy {
     pub id: BlobId,
@@ -54,6 +56,38 @@ pub struct HomeCopy {
     pub taken_at: Timestamp,
     /// The nodes that have it.
     pub nodes: Vec<NodeId>,
+    #[serde(default, skip_serializing_if = "CopyLayout::is_archive")]
+    pub layout: CopyLayout,
+    /// For a backup: whether a home has changes that the copy lacks, because its calls did not end.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_outdated: bool,
+}
+
+/// What the ID of a copy names.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum CopyLayout {
+    /// One tar archive, as in backups and in release 0.4.
+    #[default]
+    Archive,
+    /// An index of the chunks of each home; from cluster format 5 on.
+    Chunks,
+}
+
+impl CopyLayout {
+    fn is_archive(&self) -> bool {
+        *self == Self::Archive
+    }
+}
+
+/// A failover went on from a copy that was made during a call, and the last versions between calls are still kept.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Revertible {
+    /// The copy of the failover. Later copies take these versions over.
+    pub copy: BlobId,
+    /// The time of the oldest of them.
+    pub taken_at: Timestamp,
+    pub until: Timestamp,
 }
 
 /// Why the copy is missing or outdated.
@@ -74,12 +108,18 @@ impl FilesRecord {
             copy: None,
             began_from: Vec::new(),
             trouble: None,
+            revertible: None,
         }
     }
 
     /// The size of the latest copy.
     pub fn copied_bytes(&self) -> Option<u64> {
         self.copy.as_ref().map(|copy| copy.bytes)
+    }
+
+    /// The time of the files that `troupe server revert-files` would bring back.
+    pub(crate) fn revertible_to(&self) -> Option<Timestamp> {
+        Some(self.revertible.as_ref()?.taken_at)
     }
 
     /// Whether the server has ever had a private home folder.

@@ -22,9 +22,32 @@ impl Shared {
             home: (!needs.is_stateless).then(|| name_of(placement.home)),
             second: placement.second.map(name_of),
             copied_at: copy.map(|copy| copy.taken_at),
+            revertible_to: needs.files.as_ref().and_then(|files| files.revertible_to()),
+            on_failure: Some(self.on_failure(&needs, &placement)),
             bound_by: needs.binding().map(|files| files.to_string()),
             moving_to: placement.moving.as_ref().map(|moving| name_of(moving.to)),
         })
+    }
+
+    fn on_failure(&self, needs: &Needs, placement: &Placement) -> String {
+        let node = self.cluster.name_of(placement.nodes[0]);
+        if placement.distinct_nodes().len() > 1 {
+            return "If one of these nodes fails, the others take its calls.".to_owned();
+        }
+        if let Some(files) = needs.binding() {
+            return format!("It stays there, and its calls fail while {node} is away: {files}.");
+        }
+        if !has_choice_of_nodes(needs, &self.cluster.membership()) {
+            return format!("Its calls fail while {node} is away, because there is no other node for it.");
+        }
+        let takeover = format!("If {node} fails, another node that can run it takes over");
+        if needs.is_carried() {
+            format!("{takeover}, with the latest copy of its private home folder.")
+        } else if self.watches_writes(needs) && needs.stays_with_files {
+            format!("{takeover}, unless a tool has written to the disk of {node} by then.")
+        } else {
+            format!("{takeover}.")
+        }
     }
 
     pub fn warnings(&self) -> Vec<Warning> {
@@ -125,6 +148,22 @@ impl Shared {
             }
             None => {}
         }
+        // A server that waits for its node has a warning already.
+        if let Some(files) = needs.binding()
+            && placement.stays.is_none()
+            && has_choice_of_nodes(needs, membership)
+        {
+            let mut reason = files.to_string();
+            if files == LocalFiles::Written {
+                reason += &format!(" (see `troupe server log {name}`)");
+            }
+            let text = format!(
+                "{name} cannot leave {node}, so its calls fail while that node is away: {reason}. To keep it there, run \
+                 `troupe server set {name} --on {node}`; if these files are only caches, or all nodes share them, run \
+                 `troupe server set {name} --stateless`"
+            );
+            return Some(("server_bound", text));
+        }
         let may_move = !needs.stays_with_files && needs.on.is_none() && membership.members.len() > 1;
         let files = needs.local_files().filter(|_| may_move)?;
         let written_on = needs.written_on.filter(|_| files == LocalFiles::Written);
@@ -135,4 +174,10 @@ impl Shared {
         );
         Some(("server_files_local", text))
     }
+}
+
+/// Otherwise the operator knows that the server depends on one node.
+fn has_choice_of_nodes(needs: &Needs, membership: &Membership) -> bool {
+    let members = membership.members.values();
+    members.filter(|member| needs.allows(member, membership)).count() > 1
 }

@@ -7,13 +7,14 @@ use std::time::Duration;
 use parking_lot::Mutex;
 use tokio::sync::Semaphore;
 use tokio::time::Instant;
+use troupe_blobs::BlobService;
 use troupe_cluster::{ActorLocation, ClusterHandle};
 use troupe_connections::upstream::UpstreamsHandle;
 use troupe_monitoring::events::EventsHandle;
 use troupe_protocol::api::Severity;
 use troupe_protocol::cluster::{Address, EntityKind, Placement, PlacementChange};
 use troupe_protocol::id::NodeId;
-use troupe_protocol::server::{ServerEntry, ServerName};
+use troupe_protocol::server::{ServerEntry, ServerName, Transport};
 use troupe_protocol::time::Timestamp;
 use troupe_registry::RegistryHandle;
 use troupe_runtime::Deadline;
@@ -21,17 +22,21 @@ use troupe_store::replicated::WRITE_WITHIN;
 use troupe_store::{RecordBatch, ReplicatedTree, Store};
 
 use crate::error::PlacementError;
+use crate::home::CopyState;
 use crate::needs::{HomesInUse, Needs};
 use crate::record::{FilesRecord, open_trees};
 
-/// How many servers a node installs or copies in the background at the same time.
-const BACKGROUND_WORK_MAX: usize = 4;
+/// How many servers a node installs in the background at the same time.
+const INSTALLATIONS_MAX: usize = 4;
+/// How many homes it copies at the same time.
+const COPIES_MAX: usize = 16;
 /// How often a change of a placement is decided again, because another came first.
 const CHANGE_ATTEMPTS_MAX: usize = 5;
 
 /// What the placement of servers works with.
 pub struct PlacementParts {
     pub store: Store,
+    pub blobs: BlobService,
     pub cluster: ClusterHandle,
     pub registry: RegistryHandle,
     pub upstreams: UpstreamsHandle,
@@ -40,6 +45,8 @@ pub struct PlacementParts {
     pub move_back_after: Duration,
     /// The largest private home folder that is copied.
     pub home_bytes_max: u64,
+    /// Whether a built-in recipe knows that a command keeps no files.
+    pub keeps_no_files: fn(&Transport) -> bool,
 }
 
 pub(crate) struct Shared {
@@ -62,23 +69,13 @@ impl std::ops::Deref for Shared {
 /// What this node remembers of a server. Cached.
 #[derive(Default)]
 pub(crate) struct LocalServer {
-    /// Held during all work on the server's folders.
-    pub folders: tokio::sync::Mutex<CopyState>,
+    /// Shared while homes are read, and exclusive while they are replaced or removed.
+    pub folders: tokio::sync::RwLock<()>,
+    pub copy_state: Mutex<Arc<CopyState>>,
     /// The [`Placement::since`] for which this node has claimed the files, and the homes among them.
     pub claimed: Mutex<Option<(Timestamp, Option<HomesInUse>)>>,
     /// The revision of the server's entry for which its packages were installed, and when to try again if that failed.
     pub installed: Mutex<Option<(u64, Option<Instant>)>>,
-}
-
-/// The latest look at a home that this node holds.
-#[derive(Default)]
-pub(crate) struct CopyState {
-    /// The stamp of the folder at its latest copy.
-    pub stamp: Option<u64>,
-    /// The second node at that look.
-    pub second: Option<NodeId>,
-    pub next_look: Option<Instant>,
-    pub failing_since: Option<Instant>,
 }
 
 pub(crate) fn now() -> Timestamp {
@@ -91,8 +88,8 @@ impl Shared {
             own: parts.cluster.node_id(),
             files: open_trees(&parts.store),
             local: Mutex::default(),
-            copying: Semaphore::new(BACKGROUND_WORK_MAX),
-            installing: Semaphore::new(BACKGROUND_WORK_MAX),
+            copying: Semaphore::new(COPIES_MAX),
+            installing: Semaphore::new(INSTALLATIONS_MAX),
             parts,
         }
     }
@@ -101,11 +98,19 @@ impl Shared {
         Arc::clone(self.local.lock().entry(name.clone()).or_default())
     }
 
+    pub fn local_servers(&self) -> Vec<Arc<LocalServer>> {
+        self.local.lock().values().cloned().collect()
+    }
+
     pub fn forget_removed_servers(&self) {
         let registry = self.registry.view();
-        self.local
-            .lock()
-            .retain(|name, _| registry.entry(name.as_str()).is_some());
+        let mut local = self.local.lock();
+        let count_before = local.len();
+        local.retain(|name, _| registry.entry(name.as_str()).is_some());
+        // Their folders may be gone, which have named their copies.
+        if local.len() < count_before {
+            self.blobs.sweep_soon();
+        }
     }
 
     /// A record that cannot be read counts as absent here. Claims read it again, and fail.
@@ -115,6 +120,15 @@ impl Shared {
 
     pub fn needs(&self, name: &ServerName) -> Option<Needs> {
         self.needs_of(&*self.registry.view().get(name.as_str())?)
+    }
+
+    /// Whether a write to a disk would still tell something about the server's files.
+    pub fn watches_writes(&self, needs: &Needs) -> bool {
+        let entry = self.registry.view().get(needs.name.as_str());
+        let transport = entry
+            .as_ref()
+            .and_then(|entry| entry.operation.transport.as_ref());
+        needs.is_watched() && !transport.is_some_and(self.keeps_no_files)
     }
 
     pub fn placement_of(&self, needs: &Needs) -> Option<Arc<Placement>> {

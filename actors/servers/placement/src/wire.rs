@@ -32,7 +32,8 @@ const PIECE_WITHIN: Duration = Duration::from_secs(30);
 #[derive(Debug, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub(crate) enum Question {
-    /// For each server and time of its registration, a [`Report`]; none for a server that the node does not know.
+    /// For each server and time of its registration, a [`Report`]; none for a server that the node does not know, or is still
+    /// checking.
     Reports(Vec<(ServerName, Timestamp)>),
     /// Waits until the server, which left the node by this epoch, has no process there. Then, a last [`HomeCopy`], if it has a home.
     Release(ServerName, Epoch),
@@ -42,6 +43,8 @@ pub(crate) enum Question {
     Keep(ServerName, HomeCopy),
     /// The bytes of a copy from an offset on, as they are.
     Piece(ServerName, BlobId, u64),
+    /// Has the holder of the server's files bring back the last copy that was made between calls. From cluster format 5 on.
+    Revert(ServerName),
 }
 
 pub(crate) fn json(value: &impl Serialize) -> Result<Bytes, PlacementError> {

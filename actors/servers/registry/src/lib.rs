@@ -10,6 +10,7 @@
 //! - `state`: its decisions, pure; `record`: what is stored, and which version is the latest; `storage`: the replicated records
 //! - `draft`: from what a user gives to a checked operation that holds no secret; `process`: sandbox and idle stop
 //! - `placement`: the settings that say on which nodes a process may run; `passed_headers`: the headers of clients that a server gets
+//! - `data_path`: whether a command names a data file, which binds it to a node
 //! - `answer_within`: the settings that let tool calls outlive their callers
 //! - `setup`: servers as a setup has them, and many changes as one batch
 //! - `belongings`: what else is stored under a server's name; `set_aside`: where removals keep it; `account_origin`: who gets accounts
@@ -23,6 +24,7 @@
 mod account_origin;
 mod answer_within;
 mod belongings;
+mod data_path;
 mod draft;
 mod erasure;
 mod error;

@@ -9,6 +9,7 @@ use tokio::sync::broadcast;
 use troupe_protocol::access::Principal;
 use troupe_protocol::cluster::ClusterFormat;
 use troupe_protocol::error::Coded;
+use troupe_protocol::id::NodeId;
 use troupe_protocol::server::{
     ImportReport, ImportSource, NewServer, ServerEntry, ServerJson, ServerName, ServerPatch,
 };
@@ -114,6 +115,7 @@ pub struct RegistryHandle {
     aside: SetAsideTree,
     store: Store,
     format: CurrentFormat,
+    node: NodeId,
 }
 
 /// What the actor publishes.
@@ -134,6 +136,7 @@ impl RegistryHandle {
         mailbox: Mailbox<RegistryMessage>,
         store: Store,
         format: CurrentFormat,
+        node: NodeId,
     ) -> (Self, Arc<RegistryContext>) {
         let (events, _) = broadcast::channel(EVENTS_MAX);
         let shared = Arc::new(RegistryContext {
@@ -147,6 +150,7 @@ impl RegistryHandle {
                 aside: SetAsideTree::new(&store),
                 store,
                 format,
+                node,
             },
             shared,
         )
@@ -155,6 +159,11 @@ impl RegistryHandle {
     /// The format of the cluster, which decides whether servers are placed.
     pub fn cluster_format(&self) -> ClusterFormat {
         (self.format)()
+    }
+
+    /// The node at which the paths in new commands are meant.
+    pub fn node(&self) -> NodeId {
+        self.node
     }
 
     /// What removals and changes of origin have taken.

@@ -123,6 +123,7 @@ fn checked_on(on: &str) -> Result<Option<String>, RegistryError> {
 /// One that release 0.4 stored keeps its generation.
 pub(crate) fn follow_transport(operation: &mut Operation, stored: Option<&Operation>) {
     if let Some(stored) = stored {
+        operation.data_path.clone_from(&stored.data_path);
         operation.folder.clone_from(&stored.folder);
         operation.former_names.clone_from(&stored.former_names);
     }

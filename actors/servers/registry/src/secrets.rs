@@ -44,6 +44,11 @@ pub trait SecretSealer: Send + Sync + 'static {
         Ok(())
     }
 
+    /// The value of a secret in the vault, to tell whether it is a path.
+    fn value_of(&self, _name: &SecretName) -> Option<SecretString> {
+        None
+    }
+
     /// Whether a secret has this value.
     fn has_value(&self, name: &SecretName, value: &SecretString) -> bool;
 }

@@ -9,6 +9,7 @@ use troupe_adapters::openapi::Documents;
 use troupe_protocol::access::{SecretName, SecretTemplate};
 use troupe_protocol::capacity::Capacity;
 use troupe_protocol::cluster::ClusterFormat;
+use troupe_protocol::id::NodeId;
 use troupe_protocol::server::{
     ClearText, GrpcSource, McpGeneration, NewServer, OpenApiSource, SandboxChange, ServerEntry, ServerJson,
     ServerName, Transport, TransportKind,
@@ -16,6 +17,7 @@ use troupe_protocol::server::{
 use troupe_store::{RecordBatch, Store, WriteError};
 
 use crate::belongings::Belongings;
+use crate::data_path::DataPaths;
 use crate::draft::check::check_accounts;
 use crate::draft::{self, DraftTransport, DraftValue, DraftValues, LOCAL_NAMESPACE, seal};
 use crate::error::RegistryError;
@@ -34,6 +36,7 @@ pub struct RegistryDraft {
     documents: Documents,
     sealer: Arc<dyn SecretSealer>,
     format: ClusterFormat,
+    node: NodeId,
     /// The OpenAPI documents and gRPC descriptors of servers whose own have changed; `None` if they have none any more.
     descriptions: BTreeMap<ServerName, Option<String>>,
     pub batch: RecordBatch,
@@ -51,6 +54,7 @@ impl RegistryDraft {
         sealer: Arc<dyn SecretSealer>,
         capacity: Capacity,
         format: ClusterFormat,
+        node: NodeId,
     ) -> Result<Self, RegistryError> {
         let mut kept = RegistryStorage::new(store);
         let mut state = kept.read().await.map_err(|error| RegistryError::store(&error))?;
@@ -62,6 +66,7 @@ impl RegistryDraft {
             documents: Documents::new(store),
             sealer,
             format,
+            node,
             descriptions: BTreeMap::new(),
             batch: RecordBatch::default(),
             enabled_in_files: BTreeMap::new(),
@@ -295,7 +300,14 @@ impl RegistryDraft {
             });
             new.operation.enabled = missing.is_empty();
         }
-        let change = self.state.replace(new, now())?;
+        let mut change = self.state.replace(new, now())?;
+        let paths = DataPaths {
+            node: self.node,
+            format: self.format,
+            sealer: &*self.sealer,
+            new_secrets: &[],
+        };
+        paths.record_in(&mut change, &self.state);
         if let Some(record) = change
             .puts
             .first()

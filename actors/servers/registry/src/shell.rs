@@ -9,6 +9,7 @@ use troupe_adapters::openapi::Documents;
 use troupe_protocol::access::SecretName;
 use troupe_protocol::capacity::Capacity;
 use troupe_protocol::error::{Code, Coded};
+use troupe_protocol::id::NodeId;
 use troupe_protocol::server::{
     ClearText, ImportReport, ImportSource, NewServer, Operation, ServerEntry, ServerName, ServerPatch,
     Transport,
@@ -20,6 +21,7 @@ use troupe_store::{RecordBatch, Store, StoreError, WriteError};
 
 use crate::answer_within;
 use crate::belongings::Belongings;
+use crate::data_path::DataPaths;
 use crate::draft::{self, Draft, DraftTransport, seal};
 use crate::error::RegistryError;
 use crate::import::{self, ImportContext};
@@ -49,9 +51,10 @@ pub fn child(
     sealer: Arc<dyn SecretSealer>,
     capacity: Capacity,
     format: CurrentFormat,
+    node: NodeId,
 ) -> Result<(ChildSpec, RegistryHandle), StoreError> {
     let mailbox = Mailbox::new(system, ActorPath::new("node/registry"), MAILBOX_MESSAGES_MAX);
-    let (handle, shared) = RegistryHandle::new(mailbox.clone(), store.clone(), format);
+    let (handle, shared) = RegistryHandle::new(mailbox.clone(), store.clone(), Arc::clone(&format), node);
     let store = store.clone();
     let spec = ChildSpec::actor(mailbox, move || RegistryActor {
         state: RegistryState::default(),
@@ -60,6 +63,8 @@ pub fn child(
         sealer: Arc::clone(&sealer),
         shared: Arc::clone(&shared),
         capacity,
+        format: Arc::clone(&format),
+        node,
     });
     Ok((spec, handle))
 }
@@ -72,6 +77,8 @@ pub struct RegistryActor {
     sealer: Arc<dyn SecretSealer>,
     shared: Arc<RegistryContext>,
     capacity: Capacity,
+    format: CurrentFormat,
+    node: NodeId,
 }
 
 impl Actor for RegistryActor {
@@ -275,7 +282,7 @@ impl RegistryActor {
         let mut is_up_to_date = false;
         for _ in 0..DECISIONS_MAX {
             self.refresh().await?;
-            let Decision { change, secrets } = match decide(&self.state) {
+            let Decision { mut change, secrets } = match decide(&self.state) {
                 Err(refusal) if refusal.is_of_the_state() && !is_up_to_date => {
                     let linearized = self.kept.linearize().await;
                     linearized.map_err(|error| RegistryError::store(&error))?;
@@ -284,6 +291,7 @@ impl RegistryActor {
                 }
                 decided => decided?,
             };
+            self.record_data_paths(&mut change, &secrets);
             let guards = match &document {
                 Some((name, text)) => {
                     let kept = self.documents.put(name, text).await;
@@ -318,10 +326,11 @@ impl RegistryActor {
         let mut earlier = Vec::new();
         for _ in 0..DECISIONS_MAX {
             self.refresh().await?;
-            let plan = import::plan(&self.state, read.clone(), owner, now(), &*self.sealer);
+            let mut plan = import::plan(&self.state, read.clone(), owner, now(), &*self.sealer);
             if is_dry_run {
                 return Ok(plan.report);
             }
+            self.record_data_paths(&mut plan.change, &plan.secrets);
             let parts = self.sealed_parts(&plan.change, plan.secrets, None).await?;
             let outcome = self.write(parts).await;
             let told = self
@@ -350,6 +359,16 @@ impl RegistryActor {
             return Ok(report);
         }
         Err(contended())
+    }
+
+    fn record_data_paths(&self, change: &mut Change, new_secrets: &[(SecretName, ClearText)]) {
+        let paths = DataPaths {
+            node: self.node,
+            format: (self.format)(),
+            sealer: &*self.sealer,
+            new_secrets,
+        };
+        paths.record_in(change, &self.state);
     }
 
     /// The parts of a change, with the secrets sealed for it and without those that nothing refers to any more.

@@ -45,6 +45,8 @@ pub use write::{BackupOptions, PreparedBackup};
 pub struct Backups {
     /// Where records and files are.
     pub store: Store,
+    /// Keeps the files of a restore until their records are written.
+    pub blobs: troupe_blobs::BlobService,
     /// The log that orders writes.
     pub log: LogHandle,
     /// What names the cluster.

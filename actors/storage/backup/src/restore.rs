@@ -129,7 +129,11 @@ impl Backups {
             records: self.records_kept(&request.by),
         };
 
-        let backup = self.restore_files(&examined, backup, request.within).await?;
+        // Until the restored records need them.
+        let mut restored_files: Vec<BlobId> = examined.files.iter().cloned().collect();
+        restored_files.extend(examined.census.files_needed());
+        let _pinned = self.blobs.pin(&restored_files);
+        let backup = self.restore_files(&examined, backup).await?;
         let available = self.files_available(&examined).await;
         let folder = self.store.folder().to_owned();
         let origin = examined.header.origin.clone();
@@ -256,17 +260,10 @@ impl Backups {
     }
 
     /// Writes the files of the backup to this node, and has a majority of the nodes fetch them.
-    async fn restore_files(
-        &self,
-        examined: &Examined,
-        backup: Opened,
-        within: Duration,
-    ) -> Result<Opened, BackupError> {
-        let files: Vec<BlobId> = examined.files.iter().cloned().collect();
-        if files.is_empty() {
+    async fn restore_files(&self, examined: &Examined, backup: Opened) -> Result<Opened, BackupError> {
+        if examined.files.is_empty() {
             return Ok(backup);
         }
-        self.documents.announce_files(&files, within).await?;
         let (written, to_copy) = mpsc::channel(FILES_AT_ONCE);
         let (blobs, wanted) = (self.store.blobs().clone(), examined.files.clone());
         let writing = in_background(move || write_files(backup, &blobs, &wanted, &written));

@@ -8,6 +8,7 @@ use std::time::Duration;
 use parking_lot::Mutex;
 use troupe_assistant::conversation::{ConversationsHandle, record::ConversationKind};
 use troupe_assistant::documents::DocumentsHandle;
+use troupe_blobs::BlobService;
 use troupe_cluster::{ClusterHandle, ServiceError, log::LogHandle};
 use troupe_monitoring::history::HistoryHandle;
 use troupe_placement::PlacementHandle;
@@ -23,7 +24,7 @@ use crate::state::Schedule;
 /// The file with [`Schedule::compacted_at`].
 const FILE: &str = "compacted";
 const CAUGHT_UP_WITHIN: Duration = Duration::from_secs(60);
-/// Longer than the sweeps spare a new file, whose record may be on its way.
+/// Longer than a new blob waits for its record.
 const SWEPT_WITHIN: Duration = Duration::from_secs(180);
 const SWEPT_LOOK_EVERY: Duration = Duration::from_millis(500);
 const LOG_WITHIN: Duration = Duration::from_secs(20 * 60);
@@ -31,6 +32,7 @@ const LOG_WITHIN: Duration = Duration::from_secs(20 * 60);
 /// The owners of everything in a data folder that can hold deleted data.
 pub struct CompactionParts {
     pub store: Store,
+    pub blobs: BlobService,
     pub cluster: ClusterHandle,
     pub log: LogHandle,
     pub conversations: ConversationsHandle,
@@ -132,12 +134,6 @@ impl Compactor {
     /// The deleted data that cannot be removed safely yet, in words.
     async fn remaining(&self) -> Result<Vec<String>, ServiceError> {
         let mut remaining = Vec::new();
-        if let Some(time) = self.documents.orphans_remain_for().await.map_err(failed)? {
-            remaining.push(format!(
-                "files without a record remain until {} at the latest",
-                now().plus(time)
-            ));
-        }
         let kept = self.kept.clone();
         if let Some(time) = in_background(move || Ok(kept.expired_remain_for())).await? {
             remaining.push(format!(
@@ -176,35 +172,23 @@ impl Compactor {
         Ok(())
     }
 
-    /// Only their owners can remove these files safely, and do so as soon as they may.
-    async fn await_unneeded_files(self: &Arc<Self>) -> Result<(), ServiceError> {
-        let deadline = Deadline::within(SWEPT_WITHIN);
-        let mut awaited = self.unneeded_files().await?;
-        while let Some(file) = awaited.first() {
-            if deadline.is_over() {
-                let detail = format!(
-                    "the unneeded file {} was not removed; see `troupe log`",
-                    file.display()
-                );
-                return Err(ServiceError::new(Code::StoreUnavailable, detail));
-            }
-            tokio::time::sleep(SWEPT_LOOK_EVERY).await;
-            let unneeded = self.unneeded_files().await?;
-            awaited.retain(|file| unneeded.contains(file));
-        }
-        Ok(())
+    /// Only their owners can remove these files safely, and do so as soon as they may. The copies of homes come first, because their
+    /// removal frees blobs.
+    async fn await_unneeded_files(&self) -> Result<(), ServiceError> {
+        let copies = await_removal(|| self.outdated_copies()).await;
+        let blobs = await_removal(|| self.unneeded_blobs()).await;
+        copies.and(blobs)
     }
 
-    async fn unneeded_files(self: &Arc<Self>) -> Result<BTreeSet<PathBuf>, ServiceError> {
-        let compactor = Arc::clone(self);
-        in_background(move || {
-            let mut unneeded = BTreeSet::from_iter(compactor.placement.outdated_copies());
-            for id in compactor.documents.unneeded_files()? {
-                unneeded.insert(compactor.store.blobs().path(&id));
-            }
-            Ok(unneeded)
-        })
-        .await
+    async fn outdated_copies(&self) -> Result<BTreeSet<PathBuf>, ServiceError> {
+        let placement = self.placement.clone();
+        in_background(move || Ok(BTreeSet::from_iter(placement.outdated_copies()))).await
+    }
+
+    /// Removes the blobs that nobody needs, and returns those of them that must stay for now.
+    async fn unneeded_blobs(&self) -> Result<BTreeSet<PathBuf>, ServiceError> {
+        let spared = self.blobs.sweep().await.map_err(failed)?;
+        Ok(spared.iter().map(|id| self.blobs.path(id)).collect())
     }
 
     /// A snapshot that fills the disk would stop the log. The same space again is for the new database.
@@ -220,6 +204,28 @@ impl Compactor {
         }
         Ok(())
     }
+}
+
+/// Waits until the files that are unneeded now are gone, or needed again.
+async fn await_removal<F>(unneeded_files: impl Fn() -> F) -> Result<(), ServiceError>
+where
+    F: Future<Output = Result<BTreeSet<PathBuf>, ServiceError>>,
+{
+    let deadline = Deadline::within(SWEPT_WITHIN);
+    let mut awaited = unneeded_files().await?;
+    while let Some(file) = awaited.first() {
+        if deadline.is_over() {
+            let detail = format!(
+                "the unneeded file {} was not removed; see `troupe log`",
+                file.display()
+            );
+            return Err(ServiceError::new(Code::StoreUnavailable, detail));
+        }
+        tokio::time::sleep(SWEPT_LOOK_EVERY).await;
+        let unneeded = unneeded_files().await?;
+        awaited.retain(|file| unneeded.contains(file));
+    }
+    Ok(())
 }
 
 pub fn now() -> Timestamp {

@@ -1,15 +1,15 @@
 //! Large bytes, each in a file named by its SHA-256: documents, frames, audio, large results.
 //!
 //! A blob never changes. It is written into a temporary file, synced, renamed, and its folder synced: so a file under its
-//! name is whole. What is read is checked against the name.
+//! name is whole. What is read is checked against the name. The crate `troupe-blobs` decides which blobs stay.
 
+use std::collections::HashSet;
 use std::fmt;
 use std::fs;
 use std::io::{ErrorKind, Read, Seek, SeekFrom, Write};
 use std::path::{Path, PathBuf};
 use std::str::FromStr;
 use std::sync::Arc;
-use std::time::Duration;
 
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
@@ -244,42 +244,36 @@ impl Blobs {
         tokio::fs::try_exists(self.path(id)).await.unwrap_or(false)
     }
 
-    /// The blobs that were written at least so long ago. Walks over the whole folder.
+    /// All blobs. Blocks while it walks over the whole folder.
     ///
     /// # Errors
     /// When the folder cannot be read.
-    pub async fn older_than(&self, age: Duration) -> Result<Vec<BlobId>, StoreError> {
-        let blobs = self.clone();
-        self.off_the_async_threads(move || blobs.older_than_blocking(age))
-            .await
-    }
-
-    fn older_than_blocking(&self, age: Duration) -> Result<Vec<BlobId>, StoreError> {
-        let root = self.data_folder.join("blobs");
-        let entries = |folder: &Path| {
-            let entries = fs::read_dir(folder);
+    pub fn list(&self) -> Result<HashSet<BlobId>, StoreError> {
+        let entries = |folder: &Path| -> Result<Vec<fs::DirEntry>, StoreError> {
+            let entries = fs::read_dir(folder).and_then(Iterator::collect);
             entries.map_err(|error| StoreError::file("read", folder, &error))
         };
-        let mut old = Vec::new();
-        for folder in entries(&root)?.flatten().filter(|entry| entry.path().is_dir()) {
-            for file in entries(&folder.path())?.flatten() {
-                let written = file.metadata().and_then(|metadata| metadata.modified());
-                // One whose time lies ahead was written before the clock was corrected.
-                let is_old = written.is_ok_and(|written| written.elapsed().unwrap_or(age) >= age);
-                let id = file.file_name().to_str().and_then(|name| name.parse().ok());
-                old.extend(id.filter(|_| is_old));
+        let mut ids = HashSet::new();
+        for folder in entries(&self.data_folder.join("blobs"))? {
+            if !folder.path().is_dir() {
+                continue;
+            }
+            for file in entries(&folder.path())? {
+                if file.file_type().is_ok_and(|kind| !kind.is_dir()) {
+                    ids.extend(file.file_name().to_string_lossy().parse::<BlobId>());
+                }
             }
         }
-        Ok(old)
+        Ok(ids)
     }
 
-    /// Removes a blob, if there.
+    /// Removes a blob, if there. Blocks.
     ///
     /// # Errors
     /// When the disk fails.
-    pub async fn remove(&self, id: &BlobId) -> Result<(), StoreError> {
+    pub fn remove(&self, id: &BlobId) -> Result<(), StoreError> {
         let path = self.path(id);
-        match tokio::fs::remove_file(&path).await {
+        match fs::remove_file(&path) {
             Ok(()) => Ok(()),
             Err(error) if error.kind() == ErrorKind::NotFound => Ok(()),
             Err(error) => Err(StoreError::file("remove", &path, &error)),
@@ -318,7 +312,7 @@ impl Blobs {
             files::sync_folder(folder)?; // another writer may not have synced the folder yet
             return Ok(());
         }
-        let temporary = self.unfinished().join(format!("{id}.{:016x}", fastrand::u64(..)));
+        let temporary = self.temporary_path();
         let written = files::write_new(&temporary, content).and_then(|()| fs::rename(&temporary, &path));
         if let Err(error) = written {
             let _ = fs::remove_file(&temporary); // best effort: the error below is what matters
@@ -327,7 +321,11 @@ impl Blobs {
         files::sync_folder(folder)
     }
 
-    fn get_blocking(&self, id: &BlobId) -> Result<Option<Bytes>, StoreError> {
+    /// As [`get`](Self::get). Blocks.
+    ///
+    /// # Errors
+    /// As there.
+    pub fn get_blocking(&self, id: &BlobId) -> Result<Option<Bytes>, StoreError> {
         let path = self.path(id);
         let content = match fs::read(&path) {
             Ok(content) => content,
@@ -349,7 +347,7 @@ impl Blobs {
     /// # Errors
     /// When the disk fails.
     pub fn begin(&self, id: &BlobId) -> Result<BlobWriter, StoreError> {
-        let temporary = self.unfinished().join(format!("{id}.{:016x}", fastrand::u64(..)));
+        let temporary = self.temporary_path();
         let file = files::begin_new(&temporary);
         let file = file.map_err(|error| StoreError::file("write", &temporary, &error))?;
         Ok(BlobWriter {
@@ -364,6 +362,11 @@ impl Blobs {
     /// The file that holds a blob, for other processes. It never changes.
     pub fn path(&self, id: &BlobId) -> PathBuf {
         self.data_folder.join("blobs").join(&id.0[..2]).join(&id.0)
+    }
+
+    /// A new path for a file that is to become a blob. The next start removes a file that is left there.
+    pub fn temporary_path(&self) -> PathBuf {
+        self.unfinished().join(format!("{:032x}", fastrand::u128(..)))
     }
 
     fn unfinished(&self) -> PathBuf {

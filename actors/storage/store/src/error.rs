@@ -218,7 +218,8 @@ impl StoreError {
         }
     }
 
-    pub(super) fn file(doing: &'static str, path: &Path, error: &std::io::Error) -> Self {
+    /// A failed operation on a file of the data folder. A lack of space becomes [`DiskFull`](Self::DiskFull).
+    pub fn file(doing: &'static str, path: &Path, error: &std::io::Error) -> Self {
         let reason = error.to_string();
         if is_out_of_space(&reason) {
             return Self::DiskFull {

@@ -1,7 +1,7 @@
 //! `troupe server …`; `import`, `log`, `login` and `set` have files of their own, and so have the options of `grpc`.
 //!
-//! `start` waits for a server that is starting, `process` has the options of the sandbox, `placement` those of nodes and
-//! `move`, and `words` prints servers.
+//! `start` waits for a server that is starting, `process` has the options of the sandbox, `placement` those of nodes,
+//! `move` and `revert-files`, and `words` prints servers.
 
 mod answer_within;
 pub mod grpc;
@@ -68,6 +68,12 @@ pub enum ServerCommand {
     /// Running calls finish first, and the private home folder of a sandboxed server moves with it. If the server does not
     /// start there, it goes back.
     Move(placement::MoveArgs),
+    /// After a failover, go back to the last copy of a server's files that was made between calls.
+    ///
+    /// A copy of a private home folder that was made during a call can hold a half-written file. For seven days after a
+    /// failover from such a copy, this command goes back to the last copy that was made between calls; `troupe server show`
+    /// gives its time. The server then lacks all later changes. The replaced files are set aside, and an event says where.
+    RevertFiles(placement::RevertFilesArgs),
     /// Print the log of a server: standard error, log messages and connection state.
     Log(log::LogArgs),
     /// Remove a server, and delete the secrets that were stored for it.
@@ -306,7 +312,8 @@ pub async fn run(
         }
         ServerCommand::Set(args) => set::run(client, readers, *args, output).await,
         ServerCommand::Restart { name } => restart(client, &name, output).await,
-        ServerCommand::Move(args) => placement::run(client, args, output).await,
+        ServerCommand::Move(args) => placement::move_server(client, args, output).await,
+        ServerCommand::RevertFiles(args) => placement::revert_files(client, args, output).await,
         ServerCommand::Log(args) => log::run(client, "servers", args, output).await,
         ServerCommand::Remove { name } => {
             let detail = client.get(&["servers", &name], &[]).await.ok();
@@ -423,20 +430,21 @@ async fn add(
         .cloned()
         .collect();
     unknown_names::warn_of_tools(client, &name, tools, output).await;
-    note_sharing(client, std::slice::from_ref(&name), output).await;
+    note_consequences(client, std::slice::from_ref(&name), output).await;
     crate::access::note_closed(client, vec![name], output).await;
     ended
 }
 
-/// Says what the callers of new servers share: each note once, with its servers.
-async fn note_sharing(client: &Client, names: &[String], output: Output) {
+/// Says where new servers run, and what their callers share: each note once, with its servers.
+async fn note_consequences(client: &Client, names: &[String], output: Output) {
     // An import may have thousands of servers.
     const SERVERS_MAX: usize = 100;
     let mut servers_by_note: BTreeMap<String, Vec<&String>> = BTreeMap::new();
     for name in names.iter().take(SERVERS_MAX) {
         let detail = client.get(&["servers", name], &[]).await.unwrap_or_default();
-        if let Some(note) = detail["sharing_note"].as_str() {
-            servers_by_note.entry(note.to_owned()).or_default().push(name);
+        let sharing = detail["sharing_note"].as_str().map(str::to_owned);
+        for note in placement::note(&detail).into_iter().chain(sharing) {
+            servers_by_note.entry(note).or_default().push(name);
         }
     }
     for (note, servers) in servers_by_note {

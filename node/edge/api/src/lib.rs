@@ -93,7 +93,7 @@ async fn limit_time(State(state): State<ApiState>, request: Request, next: Next)
         unbounded.contains(&route)
             || rest::servers::offers::CALL_PATHS.contains(&route)
             || rest::servers::catalogs::SLOW_PATHS.contains(&route)
-            || route == rest::servers::placement::MOVE_PATH
+            || rest::servers::placement::SLOW_PATHS.contains(&route)
             || route == rest::setup::PATH
             || route == rest::personal_data::ERASURE_PATH
             || route.starts_with(MEMBERS_PATH)

@@ -6,6 +6,7 @@ use std::sync::{Arc, Weak};
 use troupe_assistant::router::{RouterHandle, outcomes::Outcomes};
 use troupe_assistant::{conversation::ConversationsHandle, documents::DocumentsHandle, screen::GlazyrHandle};
 use troupe_backup::BackupsHandle;
+use troupe_blobs::BlobService;
 use troupe_calls::{Gateway, SessionsHandle};
 use troupe_catalog::Catalogs;
 use troupe_compaction::CompactionHandle;
@@ -33,6 +34,7 @@ pub struct ApiState(OpaqueArc<ApiContext>);
 pub struct ApiContext {
     pub edge: EdgeState,
     pub store: Store,
+    pub blobs: BlobService,
     pub limits: LimitsHandle,
     pub approvals: ApprovalsHandle,
     pub guards: GuardsHandle,

@@ -77,6 +77,7 @@ pub(super) fn build(
         config,
         screen::ScreenDependencies {
             store,
+            blobs: &ground.blobs,
             router: &router,
             caller: Arc::new(upstreams.clone()),
             vision: vision.clone(),

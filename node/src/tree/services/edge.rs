@@ -3,7 +3,6 @@
 use std::sync::Arc;
 
 use tokio::sync::{Mutex, mpsc};
-use troupe_assistant::documents::Carrier;
 use troupe_backup::BackupsHandle;
 use troupe_calls::suspended::{self, ParkingLimits, StateKey};
 use troupe_calls::{Gateway, GatewayLimits, SessionsHandle};
@@ -15,7 +14,7 @@ use troupe_connections::upstream::UpstreamsHandle;
 use troupe_edge::certificates::{self, CertificateFiles, CertificateStore};
 use troupe_edge::port::{Pages, Port, actor::Edge, listener::ConnectionLimits, peers};
 use troupe_edge::{EdgeState, audited::LoggedReads, state::Handles};
-use troupe_edge_api::rest::{blobs::PeerCarrier, personal_data, setup};
+use troupe_edge_api::rest::{personal_data, setup};
 use troupe_edge_api::status::{UNENCRYPTED, offer_to_history, own_warnings};
 use troupe_edge_api::{ApiContext, ApiState, LiveChannels, live};
 use troupe_edge_mcp::McpState;
@@ -74,8 +73,9 @@ pub(super) fn state(
         certificates: certificates(&config, ground, &records.vault, children)?,
         store_failure: store.failure(),
     };
-    let state = ApiState::new(ApiContext {
+    Ok(ApiState::new(ApiContext {
         store: store.clone(),
+        blobs: ground.blobs.clone(),
         limits: records.limits,
         approvals: servers.approvals,
         guards: records.guards,
@@ -104,17 +104,7 @@ pub(super) fn state(
         models: media::models(&config, store.folder()),
         live: LiveChannels::new(config.edge.live_queue_events_max.count()),
         edge: EdgeState::new(config, handles, top.child("edge")),
-    });
-    let carrier = Arc::new(PeerCarrier(state.edge.downgrade()));
-    state.documents.set_carrier(carrier.clone());
-    state.catalogs.set_carrier(carrier.clone());
-    state
-        .guards
-        .kept()
-        .fetch_with(Arc::new(move |node, file, deadline| {
-            carrier.fetch(node, file, deadline)
-        }));
-    Ok(state)
+    }))
 }
 
 /// The port with all routes.

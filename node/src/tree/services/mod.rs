@@ -15,6 +15,7 @@ use std::{net::TcpListener as StdListener, sync::Arc};
 
 use tokio::sync::mpsc;
 use troupe_backup::{Backups, BackupsHandle};
+use troupe_blobs::BlobService;
 use troupe_cluster::{ClusterHandle, identity::ClusterKey, link::HttpStream};
 use troupe_compaction::{CompactionHandle, CompactionParts};
 use troupe_config::Config;
@@ -34,6 +35,7 @@ pub struct ServiceDependencies<'a> {
     /// Their path in the supervision tree.
     pub top: &'a ActorPath,
     pub store: &'a Store,
+    pub blobs: BlobService,
     pub cluster: ClusterHandle,
     /// With which the vault's key is sealed.
     pub cluster_key: &'a ClusterKey,
@@ -72,6 +74,8 @@ pub async fn build(
     let catalogs_child = servers.catalogs.child(system, top.child("catalogs"));
     let (backups, backups_child) = backups(&config, ground, &records, &servers, &assistant)?;
     let compaction = compaction(&config, ground, &records, &servers, &assistant)?;
+    // After all owners of blobs, and before the compaction, which sweeps.
+    children.last.push(ground.blobs.child(system, top.child("blobs")));
     children
         .last
         .push(compaction.child(system, top.child("compaction")));
@@ -110,6 +114,7 @@ fn backups(
 ) -> Result<(BackupsHandle, ChildSpec), StartError> {
     let parts = Backups {
         store: ground.store.clone(),
+        blobs: ground.blobs.clone(),
         log: ground.cluster.log().cloned().ok_or_else(no_cluster)?,
         authority: ground.cluster.authority().map_err(|_| no_cluster())?,
         documents: assistant.documents.clone(),
@@ -136,6 +141,7 @@ fn compaction(
 ) -> Result<CompactionHandle, StartError> {
     Ok(CompactionHandle::new(CompactionParts {
         store: ground.store.clone(),
+        blobs: ground.blobs.clone(),
         cluster: ground.cluster.clone(),
         log: ground.cluster.log().cloned().ok_or_else(no_cluster)?,
         conversations: assistant.conversations.clone(),

@@ -73,19 +73,21 @@ pub(super) async fn build(
     let sealer = Arc::new(VaultSealer { vault: vault.clone() });
     let members = cluster.clone();
     let format = Arc::new(move || members.membership().format());
-    let (registry_child, registry) = troupe_registry::child(system, store, sealer.clone(), capacity, format)?;
+    let (registry_child, registry) =
+        troupe_registry::child(system, store, sealer.clone(), capacity, format, cluster.node_id())?;
     let (virtual_servers_child, virtual_servers) =
         virtual_servers::child(system, top.child("virtual_servers"), store);
     let (limits, limits_child) = troupe_limits::actor(system, top.child("limits"), store, cluster.clone())?;
-    let (kept, kept_child) = kept::actor(
-        system,
-        top.child("kept_results"),
-        store,
-        cluster.clone(),
-        vault.clone(),
-        access.policy().clone(),
-        settings::kept(config),
-    )?;
+    let kept_parts = kept::KeptParts {
+        store: ground.store.clone(),
+        blobs: ground.blobs.clone(),
+        cluster: cluster.clone(),
+        vault: vault.clone(),
+        policy: access.policy().clone(),
+        settings: settings::kept(config),
+    };
+    let (kept, kept_child) = kept::actor(system, top.child("kept_results"), kept_parts)?;
+    kept.follow_renames(registry.clone());
     let (guards, guards_child) = guards::actor(system, top.child("guards"), store, vault.clone(), kept)?;
     let (call_records, call_records_child) = build_call_records(config, ground)?.unzip();
     let history = HistoryHandle::new(

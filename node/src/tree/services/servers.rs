@@ -54,6 +54,7 @@ pub(super) fn build(
     let (upstreams, upstreams_child) = upstreams(config, ground, records);
     let catalogs = Catalogs::new(CatalogParts {
         store: ground.store.clone(),
+        blobs: ground.blobs.clone(),
         cluster: cluster.clone(),
         vault: vault.clone(),
         registry: registry.clone(),
@@ -68,12 +69,14 @@ pub(super) fn build(
     );
     let placement = PlacementHandle::new(PlacementParts {
         store: ground.store.clone(),
+        blobs: ground.blobs.clone(),
         cluster: cluster.clone(),
         registry: registry.clone(),
         upstreams: upstreams.clone(),
         events: events.clone(),
         move_back_after: config.upstream.move_back_after_ms.millis(),
         home_bytes_max: config.upstream.home_bytes_max.get(),
+        keeps_no_files: troupe_catalog::keeps_no_files,
     });
     let placement_child = placement.child(system, top.child("server_placement"));
     children.in_order.extend([upstreams_child, placement_child]);

@@ -8,6 +8,7 @@
 //! - [`outdated`]: results that precede a change; [`questions`]: those that the server asks after the early answer
 //! - [`kills`]: the loss of a node; [`approvals`]: calls that wait for approval; [`removals`]: of a user or a server
 //! - [`stops`]: a node is drained and stopped, or a server is disabled; [`restores`]: a backup is restored
+//! - [`renames`]: a server gets another name
 //! - [`random_kills`]: hundreds of calls while nodes and clients are killed
 
 mod approvals;
@@ -18,6 +19,7 @@ mod outdated;
 mod questions;
 mod random_kills;
 mod removals;
+mod renames;
 mod restores;
 mod sdks;
 mod stops;

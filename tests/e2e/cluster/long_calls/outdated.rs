@@ -20,6 +20,7 @@ async fn a_result_that_precedes_a_change_is_no_plain_success() {
     a_read_only_call_runs_anew(&office, &ada).await;
     another_call_runs_once_and_refers_to_its_result(&office, &ada).await;
     every_way_in_gets_the_error(&office, &ada).await;
+    read_result_says_when_the_call_began(&office, &ada).await;
     a_change_counts_after_the_loss_of_its_node(&mut office, &ada).await;
 }
 
@@ -148,6 +149,38 @@ async fn every_way_in_gets_the_error(office: &Office, ada: &Caller) {
     for entry in entries {
         assert_eq!(office.ledger.booked(entry), 1, "{entry}");
     }
+}
+
+/// Some clients show their model only the structured content.
+async fn read_result_says_when_the_call_began(office: &Office, ada: &Caller) {
+    let current = unread(office, ada, "ledger__book_structured", "fresh").await;
+    let read = ada.read(office.third, &current).await;
+    assert_eq!(read["result"]["structuredContent"], json!({ "booked": "fresh" }));
+
+    let id = unread(office, ada, "ledger__book_structured", "stale").await;
+    let began_at = began_at(ada, office.entry, &id).await;
+    change(ada, office.third).await;
+    let whole = ada.read(office.runner, &id).await;
+    assert_booked(&whole, "stale");
+    assert_eq!(whole["result"]["structuredContent"]["booked"], "stale");
+    let part = ada
+        .call(
+            office.runner,
+            "read_result",
+            &json!({ "result": id, "length": 6 }),
+        )
+        .await;
+    for read in [whole, part] {
+        let notice = read["result"]["structuredContent"]["troupe/notice"].as_str();
+        assert!(notice.is_some_and(|notice| notice.contains(&began_at)), "{read}");
+    }
+
+    let code = format!("return [await call('read_result', {{ result: '{id}' }})]");
+    let report = ada
+        .call(office.runner, "run_script", &json!({ "code": code }))
+        .await;
+    assert!(text(&report).contains(&began_at), "{report}");
+    assert_eq!(report["result"]["content"][1]["text"], r#"[{"booked":"stale"}]"#);
 }
 
 async fn a_change_counts_after_the_loss_of_its_node(office: &mut Office, ada: &Caller) {

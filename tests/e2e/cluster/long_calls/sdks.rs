@@ -119,10 +119,16 @@ async fn repeat_and_fetch(office: &Office, sdk: &mut Sdk) {
         assert_eq!(office.ledger.booked(entry), 1, "{entry}");
         assert_eq!(office.only_record(entry).await["outcome"], "answered", "{entry}");
     }
-    assert_eq!(
-        outcomes[1]["result"]["structuredContent"],
-        json!({ "booked": entries[1] })
-    );
+    assert_structured(&outcomes[1], &entries[1]);
+}
+
+/// The SDK has accepted the data with the notice, although the server's output schema is closed.
+#[track_caller]
+fn assert_structured(outcome: &Value, entry: &str) {
+    let notice = outcome["result"]["content"][1]["text"].as_str().unwrap();
+    assert!(notice.contains("began at"), "{outcome}");
+    let expected = json!({ "troupe/notice": notice, "booked": entry });
+    assert_eq!(outcome["result"]["structuredContent"], expected);
 }
 
 /// Without a later change, the repeat itself gets the result.
@@ -135,7 +141,7 @@ async fn repeat_one_call(office: &Office, sdk: &mut Sdk) {
     sdk.person.wait_state(office.third, &id, "succeeded").await;
     let outcome = sdk.call(&call_at(office.third)).await.remove(0);
     assert_booked(&outcome, &entry);
-    assert_eq!(outcome["result"]["structuredContent"], json!({ "booked": entry }));
+    assert_structured(&outcome, &entry);
     assert_eq!(office.ledger.booked(&entry), 1);
 }
 

@@ -38,7 +38,11 @@ impl Client {
 
     /// Begins a task. Returns the parameters of requests about it.
     async fn begin(&self, node: usize, entry: &str) -> Value {
-        let mut params = json!({ "name": BOOK, "arguments": held(entry) });
+        self.begin_call(node, BOOK, held(entry)).await
+    }
+
+    async fn begin_call(&self, node: usize, tool: &str, arguments: Value) -> Value {
+        let mut params = json!({ "name": tool, "arguments": arguments });
         let mut place = "/result/taskId";
         if self.session.is_some() {
             params["task"] = json!({});
@@ -105,6 +109,28 @@ async fn tasks_are_read_and_cancelled_at_any_node_and_are_limited() {
         assert_eq!(office.only_record(&entry).await["outcome"], "cancelled");
     }
     each_person_has_a_limit(&office, &ben).await;
+    a_notice_is_in_the_structured_result(&office, &ada).await;
+}
+
+/// The tool's output schema is closed.
+async fn a_notice_is_in_the_structured_result(office: &Office, caller: &Caller) {
+    let guard = ["guard", "set", "privacy", "--find", "email"];
+    office.cluster.nodes[office.entry].cli(&guard).await.ok();
+    for is_legacy in [false, true] {
+        let client = Client::new(caller, is_legacy).await;
+        let arguments = json!({ "entry": "ana@example.com", "ms": 1_000 });
+        let task = client
+            .begin_call(office.entry, "ledger__book_structured", arguments)
+            .await;
+        let mut ended = client.wait(office.third, &task, "completed", "").await;
+        if is_legacy {
+            ended = client.ask(office.third, "tasks/result", task).await;
+        }
+        let structured = &ended["result"]["structuredContent"];
+        assert_eq!(structured["booked"], "[masked email]", "{ended}");
+        let notice = structured["troupe/notice"].as_str().unwrap_or_default();
+        assert!(notice.contains("changed the argument `entry`"), "{ended}");
+    }
 }
 
 async fn each_person_has_a_limit(office: &Office, other: &Caller) {

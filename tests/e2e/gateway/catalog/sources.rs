@@ -74,10 +74,9 @@ async fn a_copy_is_refreshed_and_searched_offline() {
 
     run(&node, "catalog remove company").await.ok();
     assert!(found(&node, "greeter").await.is_empty());
-    assert_eq!(
-        std::fs::read_dir(node.data().join("catalogs")).unwrap().count(),
-        0
-    );
+    let folders = std::fs::read_dir(node.data().join("blobs")).unwrap();
+    let files = folders.flat_map(|folder| std::fs::read_dir(folder.unwrap().path()).unwrap());
+    assert_eq!(files.count(), 0);
 }
 
 #[tokio::test]

@@ -41,6 +41,7 @@ pub struct Machine {
     /// What stands in the manual, and what stands for it here.
     places: Vec<(String, String)>,
     shop: JoinHandle<()>,
+    _bytecode: Option<TempDir>,
 }
 
 impl Drop for Machine {
@@ -57,7 +58,10 @@ impl Machine {
         });
         let text = texts.collect::<Vec<_>>().join("\n");
         let home = tempfile::tempdir().unwrap();
-        let path = install_programs(&home.path().join("bin"))?;
+        // Compiling takes seconds, so only a page with a failover pays for it. Writes to a folder in memory would not be seen.
+        let on_disk = || tempfile::tempdir_in(env!("CARGO_TARGET_TMPDIR")).unwrap();
+        let bytecode = text.contains("node drill").then(on_disk);
+        let path = install_programs(&home.path().join("bin"), bytecode.as_ref().map(TempDir::path))?;
         let (shop, shop_url) = shop().await;
         let mut machine = Self {
             processes: Vec::new(),
@@ -66,6 +70,7 @@ impl Machine {
             path,
             places: vec![("https://shop.example.com".to_owned(), shop_url)],
             shop,
+            _bytecode: bytecode,
         };
         machine.write_files();
         for (there, line, path) in [
@@ -260,11 +265,14 @@ impl Machine {
     }
 }
 
-/// Puts `troupe`, `uvx` and `npx` into a new folder, and returns a `PATH` that begins with it.
-fn install_programs(folder: &Path) -> Option<String> {
+/// Puts `troupe`, `uvx` and `npx` into a new folder, and returns a `PATH` that begins with it. With `bytecode`, Python finds no compiled
+/// modules and writes them to that folder, as after a real `uvx`.
+fn install_programs(folder: &Path, bytecode: Option<&Path>) -> Option<String> {
+    let variables = bytecode.map(|folder| format!("export PYTHONPYCACHEPREFIX='{}'", folder.display()));
+    let variables = variables.unwrap_or_default();
     let (time, inspector) = (parts::time()?.join(" "), parts::inspector()?);
     let (node, programs) = (&inspector[0], Path::new(&inspector[1]).parent()?.display());
-    let uvx = format!("[ \"$1\" = mcp-server-time ] && shift && exec {time} \"$@\"");
+    let uvx = format!("{variables}\n[ \"$1\" = mcp-server-time ] && shift && exec {time} \"$@\"");
     let npx = format!(
         "[ \"$1\" = -y ] && shift\nname=${{1#@modelcontextprotocol/}}; shift\nexec {node} {programs}/mcp-$name \"$@\""
     );

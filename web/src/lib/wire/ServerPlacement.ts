@@ -25,10 +25,19 @@ second: string | null,
  */
 copied_at: string | null, 
 /**
+ * Time of the last copy that was made between calls, after a failover from a copy that was made during a call. For seven days,
+ * `troupe server revert-files` brings it back. Absent otherwise.
+ */
+revertible_to: string | null, 
+/**
  * Why the server's files bind it to its node; absent if they do not.
  */
 bound_by: string | null, 
 /**
  * Name of the node to which the server is moving.
  */
-moving_to: string | null, };
+moving_to: string | null, 
+/**
+ * What happens to the server when its node fails, as a sentence. Absent in answers of release 0.4.
+ */
+on_failure: string | null, };

@@ -58,6 +58,7 @@
       case "catalog_stale":
       case "install_requests":
         return { Catalogue: isAdmin && CATALOG_PAGE };
+      case "server_bound":
       case "server_waits_for_secret":
         return { Server: serverHref(subject) };
       case "account_not_linked":

@@ -69,16 +69,16 @@ impl Bed {
             kept_for: std::time::Duration::from_secs(60),
         };
         let path = ActorPath::new("node/kept_results");
-        let (kept, _) = crate::kept::actor(
-            &system,
-            path,
-            &store,
-            alone(),
-            vault.clone(),
-            policy.clone(),
+        let cluster = alone();
+        let parts = crate::kept::KeptParts {
+            store: store.clone(),
+            blobs: troupe_blobs::testkit::service(&store, cluster.clone()),
+            cluster,
+            vault: vault.clone(),
+            policy: policy.clone(),
             settings,
-        )
-        .unwrap();
+        };
+        let (kept, _) = crate::kept::actor(&system, path, parts).unwrap();
         let path = ActorPath::new("node/guards");
         let (guards, _) = guards::actor(&system, path, &store, vault, kept).unwrap();
         let approvals = ApprovalsHandle::new(&store, policy.clone(), audit, guards, |_| false);

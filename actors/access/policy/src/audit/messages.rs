@@ -33,7 +33,7 @@ const ADMINISTRATIVE: &[&str] = &[
     "actor", "call", "calls", "cluster", "collection", "model", "node", "outcomes", "record", "setup", "tool",
     "approval.approve", "approval.reject", "catalog.refresh", "catalog.reject", "document.list_all", "document.read",
     "screen.switch", "server.import", "server.login", "server.move", "server.restart", "server.test", "session.link",
-    "person.erase", "user.invite",
+    "person.erase", "server.revert_files", "user.invite",
 ];
 
 /// Messages to the audit actor.

@@ -1,6 +1,7 @@
 //! A request to a server as rules, approvals and guards see it; [`recorder`]: the same when it has ended.
 
 pub(crate) mod canonical;
+pub mod params;
 pub(crate) mod recorder;
 
 use std::borrow::Cow;
@@ -14,6 +15,7 @@ use troupe_protocol::server::ServerName;
 use troupe_registry::virtual_servers::members;
 
 use crate::rules::action::{Action, Arguments};
+use params::Envelope;
 use recorder::CallSource;
 
 /// Requests that change nothing and reveal nothing that rules hide, and requests about tasks.
@@ -42,8 +44,8 @@ pub struct CallContext<'a> {
     pub principal: &'a Principal,
     pub server: &'a ServerName,
     pub method: &'a str,
-    /// As the server gets them.
-    pub params: Option<&'a RawValue>,
+    /// With the parameters as the server gets them.
+    pub envelope: Envelope<'a>,
     /// The tool whose call became the task that the request is about.
     pub task_tool: Option<&'a str>,
     /// Of the tool that is called; see [`CallGate::needs_annotations`].
@@ -55,7 +57,7 @@ pub struct CallContext<'a> {
 }
 
 impl<'a> CallContext<'a> {
-    /// A request that is not about a task, and for which no annotations are known.
+    /// As [`Self::with_envelope`], for parameters whose envelope is not read yet.
     pub fn new(
         source: &'a CallSource,
         principal: &'a Principal,
@@ -63,12 +65,23 @@ impl<'a> CallContext<'a> {
         method: &'a str,
         params: Option<&'a RawValue>,
     ) -> Self {
+        Self::with_envelope(source, principal, server, method, Envelope::read(params))
+    }
+
+    /// A request that is not about a task, and for which no annotations are known.
+    pub fn with_envelope(
+        source: &'a CallSource,
+        principal: &'a Principal,
+        server: &'a ServerName,
+        method: &'a str,
+        envelope: Envelope<'a>,
+    ) -> Self {
         Self {
             source,
             principal,
             server,
             method,
-            params,
+            envelope,
             task_tool: None,
             annotations: ToolAnnotations::UNKNOWN,
             approved: None,
@@ -86,19 +99,25 @@ impl<'a> CallContext<'a> {
         self.method == method::TOOLS_CALL
     }
 
+    /// The parameters as the server gets them.
+    pub fn params(&self) -> Option<&'a RawValue> {
+        self.envelope.params
+    }
+
     /// The arguments of the call.
     pub fn arguments(&self) -> Option<&'a RawValue> {
-        edit::member(self.params?, "arguments")
+        self.envelope.arguments
     }
 
     /// The tool, prompt or resource that the request is about.
     pub fn name(&self) -> Option<Cow<'a, str>> {
-        let key = match self.method {
-            method::TOOLS_CALL | method::PROMPTS_GET => "name",
-            method::RESOURCES_READ | method::RESOURCES_SUBSCRIBE | method::SKILLS_GET => "uri",
-            _ => return None,
-        };
-        edit::string_member(self.params?, key)
+        match self.method {
+            method::TOOLS_CALL | method::PROMPTS_GET => self.envelope.name(),
+            method::RESOURCES_READ | method::RESOURCES_SUBSCRIBE | method::SKILLS_GET => {
+                edit::string_member(self.params()?, "uri")
+            }
+            _ => None,
+        }
     }
 
     /// Refuses a call whose name or arguments servers could read in different ways.
@@ -106,8 +125,7 @@ impl<'a> CallContext<'a> {
     /// # Errors
     /// Why, in words.
     pub fn check_unambiguous(&self) -> Result<(), String> {
-        let is_call = matches!(self.method, method::TOOLS_CALL | method::PROMPTS_GET);
-        let Some(params) = self.params.filter(|_| is_call) else {
+        let (method::TOOLS_CALL | method::PROMPTS_GET, Some(params)) = (self.method, self.params()) else {
             return Ok(());
         };
         members::check_unique(params, ["name", "arguments"]).map_err(|unclear| unclear.to_string())
@@ -137,7 +155,7 @@ impl<'a> CallContext<'a> {
                 if is_selective {
                     self.check_unambiguous()?;
                 }
-                of_tool(tool.unwrap_or_default(), Arguments::OfCall(self.params))
+                of_tool(tool.unwrap_or_default(), Arguments::Given(self.arguments()))
             }
             (
                 method::RESOURCES_READ

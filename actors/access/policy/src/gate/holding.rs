@@ -27,7 +27,7 @@ pub(super) fn needed(
     let action = Action::Tool {
         name: tool.unwrap_or(context.method),
         annotations: context.annotations,
-        arguments: Arguments::OfCall(context.params),
+        arguments: Arguments::Given(context.arguments()),
     };
     let mut rules: Vec<RuleId> = policy
         .asking_rules(caller, context.server.as_str(), &action)

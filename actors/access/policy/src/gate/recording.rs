@@ -82,7 +82,7 @@ impl CallGate {
             server: context.server.clone(),
             method,
             name: name.map(recorded_name),
-            params: context.params.filter(|_| !has_lost_user).and_then(keep_params),
+            params: context.params().filter(|_| !has_lost_user).and_then(keep_params),
             rule,
             decided_by: None,
             approved_by: context.approved.map(|approved| approved.by.clone()),

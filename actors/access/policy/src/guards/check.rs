@@ -98,7 +98,7 @@ impl GuardsHandle {
         if !part.has_arguments() {
             let view = self.context.view.load_full();
             let mut checked = Checked::default();
-            if let Some(params) = request.params.filter(|_| {
+            if let Some(params) = request.params().filter(|_| {
                 matches!(
                     request.method,
                     method::RESOURCES_READ | method::COMPLETION_COMPLETE
@@ -114,7 +114,7 @@ impl GuardsHandle {
             return Ok(checked);
         }
         let mut checked = self.check(&part, request.arguments(), deadline).await?;
-        if let Some((params, arguments)) = request.params.zip(checked.changed.take()) {
+        if let Some((params, arguments)) = request.params().zip(checked.changed.take()) {
             checked.changed = with_arguments(params, &arguments);
             checked.notice = ChangeNotice::of(request.arguments(), &arguments, &checked.changes);
         }

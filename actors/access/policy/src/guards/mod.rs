@@ -38,7 +38,9 @@ pub use definition::check as check_guard;
 pub use error::GuardError;
 pub use messages::{GuardsHandle, GuardsMessage, SeenTools, is_kept, no_kept_result};
 pub use screen::Screen;
-pub use structured_notice::{has_notice, notices_of, with_structured_notice, without_notices};
+pub use structured_notice::{
+    has_notice, notices_of, with_declared_notice, with_structured_notice, without_notices,
+};
 pub use webhook::webhook_request;
 
 use crate::kept::KeptHandle;

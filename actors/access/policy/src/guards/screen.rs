@@ -273,7 +273,7 @@ impl GuardsHandle {
             set: vec![("uri", edit::json_string(&resource.name).into())],
             ..ObjectEdits::default()
         };
-        RawValue::from_string(edit::with_members(request.params?, &edits)?).ok()
+        RawValue::from_string(edit::with_members(request.params()?, &edits)?).ok()
     }
 
     /// See `CallGate::shown_item`.

@@ -2,6 +2,9 @@
 //!
 //! A result with notices [lists](NOTICES_KEY) them in its `_meta`, so that programs can tell them from data. That list is the first
 //! member of the result, so that no result is searched for it.
+//!
+//! A closed output schema has no room for a notice: clients reject a success whose structured content is absent or has a further member,
+//! and a model repeats a call that reads as failed. So the lists that Troupe composes [declare](with_declared_notice) the member.
 
 use serde_json::value::RawValue;
 use serde_json::{Map, Value, json};
@@ -98,6 +101,32 @@ fn allows_member(schema: &RawValue, name: &str) -> bool {
     })
 }
 
+/// A closed output schema with the notice as an optional property; `None` for any other schema, or if the notice might still not fit.
+pub fn with_declared_notice(schema: &RawValue) -> Option<String> {
+    let [name, ..] = NOTICE_MEMBERS;
+    let [further, properties] = edit::find(schema, ["additionalProperties", "properties"]);
+    if further?.get() != "false" {
+        return None;
+    }
+    let opening = ObjectEdits {
+        set: Vec::new(),
+        remove: vec!["additionalProperties"],
+    };
+    if !allows_member(edit::known(&edit::with_members(schema, &opening)?)?, name) {
+        return None;
+    }
+    let declaration = ObjectEdits {
+        set: vec![(name, r#"{"type":"string"}"#.into())],
+        remove: Vec::new(),
+    };
+    let properties = edit::with_members(properties.or(edit::known("{}"))?, &declaration)?;
+    let edits = ObjectEdits {
+        set: vec![("properties", properties.into())],
+        remove: Vec::new(),
+    };
+    edit::with_members(schema, &edits)
+}
+
 /// The notices of a tool's result.
 pub fn notices_of(result: &Value) -> Vec<&str> {
     let listed = result["_meta"][NOTICES_KEY].as_array();
@@ -191,6 +220,28 @@ mod tests {
                 "{schema:?}"
             );
             assert_eq!(told["content"][1]["text"], "Two.");
+        }
+    }
+
+    #[test]
+    fn only_a_closed_schema_declares_the_notice() {
+        let declared = |schema: Value| {
+            let text = with_declared_notice(&to_raw_value(&schema).unwrap())?;
+            Some(serde_json::from_str::<Value>(&text).unwrap())
+        };
+        let properties = json!({ "a": {}, "troupe/notice": { "type": "string" } });
+        let expected = json!({ "properties": properties, "required": ["a"], "additionalProperties": false });
+        let closed = json!({ "properties": { "a": {} }, "required": ["a"], "additionalProperties": false });
+        assert_eq!(declared(closed), Some(expected.clone()));
+        for unchanged in [
+            expected,
+            json!({ "properties": { "a": {} } }),
+            json!({ "additionalProperties": { "type": "number" } }),
+            json!({ "additionalProperties": false, "maxProperties": 1 }),
+            json!({ "additionalProperties": false, "properties": 7 }),
+            json!(null),
+        ] {
+            assert_eq!(declared(unchanged.clone()), None, "{unchanged}");
         }
     }
 

@@ -16,6 +16,7 @@ use troupe_outbound::UpstreamError;
 use troupe_protocol::access::ToolAnnotation;
 use troupe_protocol::error::Coded;
 use troupe_protocol::long_call::{LongCallId, LongCallState};
+use troupe_protocol::server::ServerName;
 use troupe_protocol::time::Timestamp;
 use troupe_store::{RecordBatch, WriteError};
 use ulid::Ulid;
@@ -146,10 +147,14 @@ impl KeptContext {
         let key = id.to_string();
         self.linearize().await?;
         let is_read_only = request.annotations.has(ToolAnnotation::ReadOnly);
-        if chosen.is_none()
-            && let Some(waiter) = self.join_equal(&call.digest, is_read_only).await?
-        {
-            return Ok(waiter);
+        if chosen.is_none() {
+            let mut digests = vec![call.digest.clone()];
+            for name in self.former_names(request.server) {
+                digests.push(digest(request, &name, server_registered_at, &identity));
+            }
+            if let Some(waiter) = self.join_equal(request.server, &digests, is_read_only).await? {
+                return Ok(waiter);
+            }
         }
         if !self.records.contains(&key)? {
             // Before the record exists, so that no equal call finds it without its caller.
@@ -163,6 +168,7 @@ impl KeptContext {
                 bytes: None,
                 identity,
                 server: call.server.clone(),
+                server_registered_at: None,
                 tool: call.tool.clone(),
                 expires_at: call.expires_at,
                 call: Some(call.clone()),
@@ -175,7 +181,10 @@ impl KeptContext {
                 Err(error) => return Err(error.into()),
             }
         }
-        let record = self.records.get(&key)?;
+        let record = self
+            .records
+            .get(&key)?
+            .map(|record| self.with_present_name(record));
         match record.filter(|record| self.is_visible(record, Some(request.principal))) {
             Some(record) if record.server == call.server && record.tool == call.tool => {
                 Ok(self.waiter(id, None))
@@ -199,7 +208,7 @@ impl KeptContext {
             server: request.server.clone(),
             server_registered_at,
             tool: request.subject(),
-            digest: digest(request, server_registered_at, &identity),
+            digest: digest(request, request.server, server_registered_at, &identity),
             caller: caller
                 .user()
                 .map_or(&request.principal.name, |user| &user.name)
@@ -226,10 +235,29 @@ impl KeptContext {
         }
     }
 
-    /// Joins the oldest call with this digest that may be joined.
-    async fn join_equal(&self, digest: &str, is_read_only: bool) -> Result<Option<Waiter>, KeptError> {
-        let prefix = format!("undelivered/{digest}/");
-        let ids: Vec<LongCallId> = self.calls_at(&prefix, None)?.iter().map(|call| call.id).collect();
+    /// The undelivered calls at this server that have one of these digests, oldest first.
+    fn equal_calls(&self, server: &ServerName, digests: &[String]) -> Result<Vec<KeptCall>, KeptError> {
+        let mut calls = Vec::new();
+        for digest in digests {
+            calls.extend(self.calls_at(&format!("undelivered/{digest}/"), None)?);
+        }
+        calls.retain(|call| call.server == *server);
+        calls.sort_by_key(|call| call.id);
+        Ok(calls)
+    }
+
+    /// Joins the oldest [equal call](Self::equal_calls) that may be joined.
+    async fn join_equal(
+        &self,
+        server: &ServerName,
+        digests: &[String],
+        is_read_only: bool,
+    ) -> Result<Option<Waiter>, KeptError> {
+        let ids: Vec<LongCallId> = self
+            .equal_calls(server, digests)?
+            .iter()
+            .map(|call| call.id)
+            .collect();
         let (mut presences, changed) = tokio::join!(self.presences(&ids), self.unwritten_changes(&ids));
         let is_waiting = presences.values().any(|presence| presence.has_original_caller);
         if is_waiting && !presences.values().any(|presence| presence.lets_join()) {
@@ -242,7 +270,7 @@ impl KeptContext {
         }
         // A node forgets a delivery or a change when it has written it, which may have been just before it answered.
         self.linearize().await?;
-        for mut call in self.calls_at(&prefix, None)? {
+        for mut call in self.equal_calls(server, digests)? {
             if !presences.contains_key(&call.id) {
                 continue;
             }
@@ -319,8 +347,13 @@ impl KeptContext {
     }
 }
 
-/// The same for equal calls. Headers that the client passes to servers count, because they may select another account.
-fn digest(request: &CallContext<'_>, server_registered_at: Option<Timestamp>, identity: &str) -> String {
+/// The same for equal calls while their server has this name. Headers that the client passes to servers count, because they may select another account.
+fn digest(
+    request: &CallContext<'_>,
+    server: &ServerName,
+    server_registered_at: Option<Timestamp>,
+    identity: &str,
+) -> String {
     let arguments = match request.arguments() {
         Some(arguments) => canonical::of(arguments).unwrap_or_else(|_| arguments.get().to_owned()),
         None => "{}".to_owned(),
@@ -330,7 +363,7 @@ fn digest(request: &CallContext<'_>, server_registered_at: Option<Timestamp>, id
         request.principal.confined_key(),
         request.principal.client_headers,
         request.virtual_server(),
-        request.server,
+        server,
         server_registered_at,
         request.subject(),
         arguments,

@@ -29,13 +29,19 @@ const TOPIC: ObserveTopic = ObserveTopic::new("long_call_changes");
 /// How long a change waits for its marks. After that, they are written in the background.
 const WRITTEN_WITHIN: Duration = Duration::from_secs(1);
 
-/// The open calls of one caller at one server, each with the time from which its age alone makes it out of date.
-type CallsOfCaller = HashMap<LongCallId, Option<Timestamp>>;
+/// The open calls of one caller under one name of a server.
+type CallsOfCaller = HashMap<LongCallId, OpenCall>;
+
+struct OpenCall {
+    server_registered_at: Option<Timestamp>,
+    /// The time from which its age alone makes the call out of date.
+    current_until: Option<Timestamp>,
+}
 
 /// The long calls whose records [await changes](KeptCall::awaits_changes).
 pub(super) struct OpenCalls {
     is_empty: AtomicBool,
-    /// By server, and by the identity of the caller.
+    /// By the name of the server in their records, and by the identity of the caller.
     calls: RwLock<HashMap<ServerName, HashMap<String, CallsOfCaller>>>,
     /// Locked while records are read, which no call must wait for.
     follower: Mutex<RecordFollower>,
@@ -79,7 +85,11 @@ impl OpenCalls {
         {
             let callers = calls.entry(record.server.clone()).or_default();
             let of_caller = callers.entry(record.identity.clone()).or_default();
-            of_caller.insert(id, current_until(&call));
+            let open = OpenCall {
+                server_registered_at: call.server_registered_at,
+                current_until: current_until(&call),
+            };
+            of_caller.insert(id, open);
             follower.places.insert(id, (record.server, record.identity));
         }
         self.is_empty.store(calls.is_empty(), Ordering::Release);
@@ -127,17 +137,39 @@ impl KeptHandle {
         if context.open.is_empty.load(Ordering::Acquire) {
             return ids;
         }
-        if let Some(callers) = context.open.calls.read().get(server)
-            && let Some(calls) = callers.get(&context.policy.load().caller(principal).identity())
-        {
-            for (id, current_until) in calls {
-                if current_until.is_none_or(|until| now() <= until) {
-                    ids.push(*id);
+        for name in context.former_names(server).iter().chain([server]) {
+            if let Some(callers) = context.open.calls.read().get(name)
+                && let Some(calls) = callers.get(&context.policy.load().caller(principal).identity())
+            {
+                for (id, call) in calls {
+                    let new_name = context.new_name(name, call.server_registered_at);
+                    let is_current = call.current_until.is_none_or(|until| now() <= until);
+                    if is_current && new_name.as_ref().unwrap_or(name) == server {
+                        ids.push(*id);
+                    }
                 }
             }
         }
         ids.retain(|id| !context.here.lock().changed.contains(id));
         ids
+    }
+
+    /// Whether the result of an ended call is out of date, or may be: changes are not noted after its delivery.
+    pub async fn may_be_outdated(&self, id: LongCallId) -> bool {
+        let context = &self.context;
+        // Before the record: a node forgets a delivery or a change when it has written it.
+        let is_delivered = context.here.lock().delivered.contains(&id);
+        if is_delivered || context.unwritten_changes(&[id]).await.contains(&id) {
+            return true;
+        }
+        // This node may not have applied a mark that another node has just written.
+        if context.linearize().await.is_err() {
+            return true;
+        }
+        let Ok(call) = self.get(id, None).await else {
+            return true;
+        };
+        call.is_delivered || call.outdated(now()).is_some()
     }
 
     /// Notes that the caller of these [open calls](Self::open_calls) is about to make a change at their server.

@@ -1,32 +1,26 @@
 //! The content of kept results: a second node has a copy, so that it can be read when the node that made the call has stopped.
 //!
 //! The copy is made before the record names the file. If no node takes it in time, the record names the node for the copy, which
-//! fetches the content as soon as it sees the record. Each node removes its file when the record expires; a file that no record names
-//! is swept after an hour. Before one of the two nodes leaves the cluster, another node takes its place in the record.
+//! fetches the content as soon as it sees the record. A file is needed until its record expires. Before one of the two nodes leaves the
+//! cluster, another node takes its place in the record.
 
-use std::collections::BTreeSet;
-use std::sync::Arc;
+use std::collections::{BTreeSet, HashSet};
 use std::time::Duration;
 
 use bytes::Bytes;
-use futures::future::BoxFuture;
-use troupe_cluster::dispatcher::{decode, encode};
-use troupe_cluster::{EntityContext, ObserveTopic, ServiceError};
+use troupe_blobs::{BlobError, BlobOwner};
 use troupe_protocol::cluster::{MemberState, Membership};
 use troupe_protocol::id::NodeId;
+use troupe_protocol::time::Timestamp;
 use troupe_runtime::Deadline;
 use troupe_store::{BlobId, RecordBatch, ReplicatedTree, TreeChange, WriteError};
 
 use super::record::KeptResult;
 use super::{KeptContext, KeptError, KeptHandle, now};
 
-/// Asks another node to copy a file of this one. The answer says whether it has stored the file.
-const TOPIC: ObserveTopic = ObserveTopic::new("kept_copy");
 /// How many nodes are asked, one after the other, and the timeout for each. The caller waits meanwhile.
 const ASKED_NODES_MAX: usize = 3;
 const ANSWERED_WITHIN: Duration = Duration::from_secs(2);
-/// Results that a node copies at the same time: each is in memory meanwhile.
-pub(super) const COPIES_AT_ONCE_MAX: usize = 2;
 const COPIED_WITHIN: Duration = Duration::from_secs(60);
 /// Pause before a failed copy is repeated. Each further pause is twice as long, up to the maximum.
 const RETRY_AFTER: Duration = Duration::from_secs(5);
@@ -40,21 +34,30 @@ pub(super) fn nodes_for_copy(membership: &Membership, own: NodeId) -> Vec<NodeId
     others
 }
 
-/// Makes the copies for which other nodes ask.
-pub(super) fn serve(context: &Arc<KeptContext>) {
-    // The cluster holds the answer, and the context holds the cluster.
-    let weak = Arc::downgrade(context);
-    let answer =
-        move |question: Bytes, asked: EntityContext| -> BoxFuture<'static, Result<Bytes, ServiceError>> {
-            let (context, from, within) = (weak.upgrade(), asked.from, asked.deadline.remaining());
-            Box::pin(async move {
-                let context = context.ok_or_else(ServiceError::stopping)?;
-                let blob: BlobId = decode(&question)?;
-                let is_copied = context.copy_from(&[from], &blob, within).await;
-                encode(&is_copied)
-            })
-        };
-    context.cluster.observe(TOPIC, Arc::new(answer));
+/// The file that a record names.
+pub(super) struct NeededFile {
+    blob: BlobId,
+    until: Timestamp,
+}
+
+impl NeededFile {
+    /// `None` for a call that has not ended with a file.
+    pub fn of(record: KeptResult) -> Option<Self> {
+        Some(Self {
+            blob: record.blob.parse().ok()?,
+            until: record.expires_at,
+        })
+    }
+}
+
+impl BlobOwner for KeptContext {
+    fn needed(&self) -> Result<HashSet<BlobId>, BlobError> {
+        let now = now();
+        self.recorded.read(|by_key| {
+            let files = by_key.values().flatten().filter(|file| file.until > now);
+            files.map(|file| file.blob.clone()).collect()
+        })
+    }
 }
 
 /// The changed records whose copy belongs on `own`.
@@ -122,11 +125,7 @@ impl KeptContext {
         let nodes = nodes_for_copy(&self.cluster.membership(), self.cluster.node_id());
         for node in nodes.into_iter().take(ASKED_NODES_MAX) {
             let deadline = Deadline::within(self.cluster.with_stall(ANSWERED_WITHIN));
-            match self
-                .cluster
-                .ask_node::<_, bool>(node, TOPIC, blob, deadline)
-                .await
-            {
+            match self.blobs.copy_result_to(node, blob, deadline).await {
                 Ok(true) => return Some(node),
                 answer => tracing::debug!(%node, ?answer, "another node has not copied a kept result"),
             }
@@ -185,49 +184,33 @@ impl KeptContext {
         let Ok(blob) = kept.blob.parse::<BlobId>() else {
             return true;
         };
-        let nodes = nodes_with(kept, &self.cluster.membership(), self.cluster.node_id());
-        self.copy_from(&nodes, &blob, COPIED_WITHIN).await
-    }
-
-    /// Returns whether this node has the file afterwards.
-    async fn copy_from(&self, nodes: &[NodeId], blob: &BlobId, within: Duration) -> bool {
-        let blobs = self.store.blobs();
-        if blobs.contains(blob).await {
+        self.blobs.recorded([&blob]);
+        if self.blobs.has(&blob) {
             return true;
         }
-        let Ok(_permit) = self.copying.acquire().await else {
-            return false;
-        };
-        let Some(content) = self.fetch_from(nodes, blob, Deadline::within(within)).await else {
-            return false;
-        };
-        let stored = blobs.put(content).await;
-        if let Err(error) = &stored {
-            tracing::warn!(%error, "cannot store the copy of a kept result");
+        let nodes = nodes_with(kept, &self.cluster.membership(), self.cluster.node_id());
+        match self
+            .blobs
+            .fetch(&blob, &nodes, Deadline::within(COPIED_WITHIN))
+            .await
+        {
+            Ok(()) => true,
+            Err(BlobError::Missing { .. }) => false,
+            Err(error) => {
+                tracing::warn!(%error, "cannot store the copy of a kept result");
+                false
+            }
         }
-        stored.is_ok_and(|stored| stored == *blob)
     }
 
     /// The file of a kept result: from this node, or from one that has it.
     pub(super) async fn file_of(&self, kept: &KeptResult, deadline: Deadline) -> Option<Bytes> {
         let blob: BlobId = kept.blob.parse().ok()?;
-        if let Ok(Some(content)) = self.store.blobs().get(&blob).await {
+        if let Ok(Some(content)) = self.blobs.read(&blob).await {
             return Some(content);
         }
         let nodes = nodes_with(kept, &self.cluster.membership(), self.cluster.node_id());
-        self.fetch_from(&nodes, &blob, deadline).await
-    }
-
-    async fn fetch_from(&self, nodes: &[NodeId], blob: &BlobId, deadline: Deadline) -> Option<Bytes> {
-        let fetch = self.fetch.get()?;
-        for &node in nodes {
-            match fetch(node, blob.clone(), deadline).await {
-                Ok(Some(content)) => return Some(content),
-                Ok(None) => {}
-                Err(error) => tracing::debug!(%node, %error, "cannot fetch a stored result"),
-            }
-        }
-        None
+        self.blobs.read_from(&blob, &nodes, deadline).await.ok()
     }
 }
 
@@ -247,7 +230,6 @@ fn nodes_with(kept: &KeptResult, membership: &Membership, own: NodeId) -> Vec<No
 mod tests {
     #![allow(clippy::unwrap_used)]
     use troupe_cluster::ClusterHandle;
-    use troupe_protocol::time::Timestamp;
     use troupe_store::Store;
     use troupe_store::replicated::RecordKey;
     use ulid::Ulid;
@@ -270,6 +252,7 @@ mod tests {
             bytes: None,
             identity: "name:ana".into(),
             server: "crm".parse().unwrap(),
+            server_registered_at: None,
             tool: "export".into(),
             expires_at: Timestamp::from_unix_ms(EXPIRES_AT_MS),
             call: None,

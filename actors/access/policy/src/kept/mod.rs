@@ -9,6 +9,7 @@
 //! - `callers`: beginning and joining a call; `run`: the changes of its runner; `outcome`: the file with its result
 //! - `changes`: later changes of the caller, which make a result out of date; `questions`: those of the server, for a later caller
 //! - `presence`: the callers and runners on each node; `copies`: the second copy of each file
+//! - `renames`: the present name of a record's server
 //! - `upkeep`: the actor, which handles deliveries, lost runners and expired records
 //!
 //! State: replicated (tree `kept_results`, which a restore leaves as it is). Files are on two nodes. Callers, progress and questions are
@@ -22,29 +23,29 @@ mod outcome;
 mod presence;
 mod questions;
 mod record;
+mod renames;
 mod run;
 #[cfg(test)]
 mod tests;
 mod upkeep;
 
-use std::collections::{HashMap, HashSet};
+use std::collections::HashMap;
 use std::fmt;
 use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering::Relaxed};
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
-use bytes::Bytes;
-use futures::future::BoxFuture;
 use parking_lot::Mutex;
-use tokio::sync::{Notify, Semaphore};
+use tokio::sync::Notify;
+use troupe_blobs::{BlobService, RecordedBlobs};
 use troupe_cluster::ClusterHandle;
 use troupe_protocol::access::Principal;
-use troupe_protocol::id::NodeId;
 use troupe_protocol::long_call::{CallProgress, LongCallId, LongCallState};
+use troupe_registry::RegistryHandle;
 use troupe_runtime::{ActorPath, ChildSpec, Deadline, System, boxed_future};
 use troupe_secrets::vault::VaultHandle;
 use troupe_store::replicated::{Index, WRITE_WITHIN};
-use troupe_store::{BlobId, RecordBatch, ReplicatedTree, Store, StoreError, Versioned, WriteError};
+use troupe_store::{RecordBatch, ReplicatedTree, Store, StoreError, Versioned, WriteError};
 
 pub use callers::Waiter;
 pub use error::KeptError;
@@ -62,9 +63,6 @@ const SCHEMA_VERSION: u16 = 1;
 const CALLS_MAX: u64 = 50_000;
 const RESULT_BYTES_MAX: u64 = 4 * 1024 * 1024 * 1024;
 
-/// Fetches a file from another node, if that node has it.
-pub type FetchBlob =
-    dyn Fn(NodeId, BlobId, Deadline) -> BoxFuture<'static, Result<Option<Bytes>, String>> + Send + Sync;
 /// Callback for a long call. Must not wait.
 pub type OnCall = dyn Fn(&KeptCall) + Send + Sync;
 
@@ -77,6 +75,16 @@ pub struct KeptSettings {
     pub kept_for: Duration,
 }
 
+/// What kept results work with.
+pub struct KeptParts {
+    pub store: Store,
+    pub blobs: BlobService,
+    pub cluster: ClusterHandle,
+    pub vault: VaultHandle,
+    pub policy: PolicyHandle,
+    pub settings: KeptSettings,
+}
+
 /// The kept results and long calls of the cluster. Cheap to clone.
 #[derive(Clone)]
 pub struct KeptHandle {
@@ -85,6 +93,8 @@ pub struct KeptHandle {
 
 struct KeptContext {
     store: Store,
+    blobs: BlobService,
+    recorded: RecordedBlobs<KeptResult, Option<copies::NeededFile>>,
     records: ReplicatedTree<KeptResult>,
     index: Index<KeptResult>,
     cluster: ClusterHandle,
@@ -100,10 +110,8 @@ struct KeptContext {
     result_bytes: AtomicU64,
     delivered: Notify,
     run_dropped: Notify,
-    /// Bounds how many results are copied to this node at the same time.
-    copying: Semaphore,
-    fetch: OnceLock<Arc<FetchBlob>>,
     on_orphan: OnceLock<Box<OnCall>>,
+    registry: OnceLock<RegistryHandle>,
 }
 
 impl fmt::Debug for KeptHandle {
@@ -124,18 +132,6 @@ pub fn open_trees(store: &Store) -> Result<(), StoreError> {
     tree(store).indexed(KeptResult::keys).map(drop)
 }
 
-/// The files to which records refer.
-///
-/// # Errors
-/// When the store cannot be read.
-pub fn blobs_of(store: &Store) -> Result<HashSet<BlobId>, StoreError> {
-    let mut blobs = HashSet::new();
-    for record in tree(store).scan_prefix("") {
-        blobs.extend(record?.1.blob.parse::<BlobId>().ok());
-    }
-    Ok(blobs)
-}
-
 /// The actor under this path, and the handle to it.
 ///
 /// # Errors
@@ -143,16 +139,22 @@ pub fn blobs_of(store: &Store) -> Result<HashSet<BlobId>, StoreError> {
 pub fn actor(
     system: &System,
     path: ActorPath,
-    store: &Store,
-    cluster: ClusterHandle,
-    vault: VaultHandle,
-    policy: PolicyHandle,
-    settings: KeptSettings,
+    parts: KeptParts,
 ) -> Result<(KeptHandle, ChildSpec), StoreError> {
-    let records = tree(store);
+    let KeptParts {
+        store,
+        blobs,
+        cluster,
+        vault,
+        policy,
+        settings,
+    } = parts;
+    let records = tree(&store);
     let index = records.indexed(KeptResult::keys)?;
     let context = Arc::new(KeptContext {
-        store: store.clone(),
+        store,
+        blobs,
+        recorded: RecordedBlobs::new(records.clone(), copies::NeededFile::of),
         large_results: AtomicUsize::new(index.count("large/")?),
         open: changes::OpenCalls::new(records.follow()),
         records,
@@ -166,24 +168,18 @@ pub fn actor(
         result_bytes: AtomicU64::new(0),
         delivered: Notify::new(),
         run_dropped: Notify::new(),
-        copying: Semaphore::new(copies::COPIES_AT_ONCE_MAX),
-        fetch: OnceLock::new(),
         on_orphan: OnceLock::new(),
+        registry: OnceLock::new(),
     });
     context.load_open_calls()?;
     changes::serve(&context);
-    copies::serve(&context);
+    context.blobs.register(Arc::<KeptContext>::downgrade(&context));
     questions::serve(&context);
     let child = upkeep::child(system, path, Arc::clone(&context));
     Ok((KeptHandle { context }, child))
 }
 
 impl KeptHandle {
-    /// Sets the function that fetches files from other nodes. Only the first one counts.
-    pub fn fetch_with(&self, fetch: Arc<FetchBlob>) {
-        let _ = self.context.fetch.set(fetch);
-    }
-
     /// Sets the callback for a call that waits for approval and has no runner. The leader repeats it every few seconds, until a node
     /// claims the call. Only the first callback counts.
     pub fn on_orphan(&self, on_orphan: Box<OnCall>) {
@@ -203,7 +199,8 @@ impl KeptHandle {
     /// A record as this node has it, unless it has expired or belongs to another caller. `None` stands for an operator.
     pub(crate) fn read(&self, key: &str, of: Option<&Principal>) -> Result<Option<KeptResult>, StoreError> {
         let record = self.context.records.get(key)?;
-        Ok(record.filter(|record| self.context.is_visible(record, of)))
+        let record = record.filter(|record| self.context.is_visible(record, of));
+        Ok(record.map(|record| self.context.with_present_name(record)))
     }
 
     /// A long call of this principal, or with `None` of any caller.
@@ -310,7 +307,7 @@ impl KeptContext {
         for record in self.index.scan(prefix) {
             let record = record?;
             if self.is_visible(&record, of) {
-                calls.extend(record.call);
+                calls.extend(self.with_present_name(record).call);
             }
         }
         Ok(calls)

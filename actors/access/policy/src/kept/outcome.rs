@@ -3,7 +3,10 @@
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 use serde_json::value::RawValue;
+use tokio::time::Instant;
+use troupe_blobs::{EXPECTED_WITHIN, Pins, id_of};
 use troupe_outbound::UpstreamError;
+use troupe_protocol::cluster::ClusterFormat;
 use troupe_protocol::error::Code;
 use troupe_protocol::id::NodeId;
 use troupe_protocol::jsonrpc::{RawReply, edit};
@@ -40,8 +43,17 @@ pub(super) struct OutcomeFile {
     pub bytes: u64,
     pub node: NodeId,
     pub copy: Option<NodeId>,
-    /// Whether two nodes have stored it.
-    pub is_copied: bool,
+    /// When the second of two nodes has stored it.
+    copied_at: Option<Instant>,
+    _pinned: Pins,
+}
+
+impl OutcomeFile {
+    /// Whether two nodes keep it long enough for another attempt to write its record.
+    pub fn is_on_two_nodes(&self) -> bool {
+        self.copied_at
+            .is_some_and(|at| at.elapsed() < EXPECTED_WITHIN / 2)
+    }
 }
 
 impl Outcome {
@@ -98,6 +110,10 @@ impl KeptHandle {
         let id = Ulid::generate().to_string();
         let file = context.store_file(&id, result.get()).await?;
         let identity = context.policy.load().caller(request.principal).identity();
+        let mut server_registered_at = None;
+        if context.cluster.membership().format() >= ClusterFormat::V5 {
+            server_registered_at = context.registered_at(request.server);
+        }
         let record = KeptResult {
             node: file.node,
             copy: file.copy,
@@ -105,19 +121,13 @@ impl KeptHandle {
             bytes: Some(file.bytes),
             identity,
             server: request.server.clone(),
+            server_registered_at,
             tool: tool.to_owned(),
             expires_at: now().plus(READABLE_FOR),
             call: None,
         };
         context.put(RecordBatch::default(), &id, &record).await?;
         Ok((id, record.expires_at))
-    }
-
-    /// A file that this node could not store, while it asks other nodes to copy it.
-    pub fn unstored_file(&self, blob: &BlobId) -> Option<Bytes> {
-        let here = self.context.here.lock();
-        let (_, file) = here.ending.values().flatten().find(|(id, _)| id == blob)?;
-        Some(file.clone())
     }
 
     /// The content of a result, from this node or from one that has it.
@@ -131,14 +141,18 @@ impl KeptHandle {
 impl KeptContext {
     /// Writes the file of a result, and has it copied. If no node takes the copy now, one of them keeps trying when it sees the record.
     async fn store_file(&self, id: &str, content: &str) -> Result<OutcomeFile, StoreError> {
-        let blob = self.store.blobs().put(file_with(id, content)).await?;
+        let file = file_with(id, content);
+        let blob = id_of(&file).await;
+        let pinned = self.blobs.pin(std::slice::from_ref(&blob));
+        self.blobs.put(&blob, file).await?;
         let (node, copied) = (self.cluster.node_id(), self.have_copied(&blob).await);
         Ok(OutcomeFile {
             blob,
             bytes: content.len() as u64,
             node,
             copy: copied.or_else(|| copies::nodes_for_copy(&self.cluster.membership(), node).pop()),
-            is_copied: copied.is_some(),
+            copied_at: copied.map(|_| Instant::now()),
+            _pinned: pinned,
         })
     }
 
@@ -157,15 +171,16 @@ impl KeptContext {
             }
         }
         let file = file_with(&id.to_string(), &content);
-        let blob = BlobId::of(&file);
-        self.here.lock().ending.insert(id, Some((blob.clone(), file)));
+        let blob = id_of(&file).await;
+        let _offered = self.blobs.offer(&blob, file);
         let node = self.have_copied(&blob).await?;
         Some(OutcomeFile {
             blob,
             bytes: content.len() as u64,
             node,
             copy: Some(self.cluster.node_id()),
-            is_copied: false,
+            copied_at: None,
+            _pinned: Pins::default(),
         })
     }
 

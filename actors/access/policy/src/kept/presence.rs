@@ -16,7 +16,6 @@ use troupe_protocol::cluster::ClusterFormat;
 use troupe_protocol::jsonrpc::RawReply;
 use troupe_protocol::long_call::{CallProgress, LongCallId};
 use troupe_runtime::Deadline;
-use troupe_store::BlobId;
 
 use super::KeptContext;
 use super::record::Presence;
@@ -56,8 +55,8 @@ pub(super) struct Here {
     pub callers: Vec<Caller>,
     /// The calls that this node runs, with their last progress.
     pub runs: HashMap<LongCallId, Option<CallProgress>>,
-    /// The runs whose end is being stored, with their file if this node's disk has refused it.
-    pub ending: HashMap<LongCallId, Option<(BlobId, Bytes)>>,
+    /// The runs whose end is being stored.
+    pub ending: HashSet<LongCallId>,
     /// Deliveries that are not written yet.
     pub delivered: HashSet<LongCallId>,
     /// Calls that precede a change of their caller, although the record may not say so yet.

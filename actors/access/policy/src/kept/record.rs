@@ -33,6 +33,9 @@ pub struct KeptResult {
     /// The identity of the caller.
     pub identity: String,
     pub server: ServerName,
+    /// Only for the result of a guard; a call has its own. Written from format 5 on.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub server_registered_at: Option<Timestamp>,
     pub tool: String,
     pub expires_at: Timestamp,
     /// Absent for the result of a guard.

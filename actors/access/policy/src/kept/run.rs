@@ -130,7 +130,7 @@ impl Run {
     /// The file is copied first: if this node fails, the outcome is either unknown or on another node.
     pub async fn end(&self, outcome: &Outcome) {
         let context = &self.kept.context;
-        context.here.lock().ending.insert(self.id, None);
+        context.here.lock().ending.insert(self.id);
         let node = context.cluster.node_id();
         let known = self.kept.get(self.id, None).await;
         let is_given_up = !context.here.lock().runs.contains_key(&self.id);
@@ -153,10 +153,7 @@ impl Run {
                 tokio::time::sleep(RETRY_AFTER).await;
             }
             // Without a majority the copy may have failed, and files without a record are swept.
-            if let Some(stored) = &file
-                && stored.is_copied
-                && context.store.blobs().contains(&stored.blob).await
-            {
+            if file.as_ref().is_some_and(|stored| stored.is_on_two_nodes()) {
                 continue;
             }
             file = context.store_outcome(self.id, outcome).await;

@@ -2,20 +2,24 @@
 
 use std::collections::BTreeSet;
 
+use bytes::Bytes;
 use serde_json::value::RawValue;
 use tempfile::TempDir;
+use troupe_blobs::testkit::service_with;
 use troupe_cluster::pinned::Pinned;
 use troupe_cluster::testkit::{Net, alone};
 use troupe_outbound::UpstreamError;
 use troupe_protocol::access::{KeyId, Role, ToolAnnotations};
 use troupe_protocol::call_approval::ApprovalId;
 use troupe_protocol::error::Code;
+use troupe_protocol::id::NodeId;
 use troupe_protocol::jsonrpc::RawReply;
 use troupe_protocol::mcp::{Era, method};
 use troupe_protocol::server::ServerName;
 use troupe_protocol::time::Timestamp;
 use troupe_runtime::{SystemConfig, testkit};
 use troupe_secrets::vault::{self, KeySource, VaultKey};
+use troupe_store::BlobId;
 use troupe_store::replicated::testkit::{join, part};
 use ulid::Ulid;
 
@@ -39,6 +43,15 @@ impl Bed {
     }
 
     async fn on(cluster: ClusterHandle, kept_for: Duration) -> Self {
+        Self::fetching(cluster, kept_for, |_, _| None).await
+    }
+
+    /// `answer` says which files other nodes return.
+    async fn fetching(
+        cluster: ClusterHandle,
+        kept_for: Duration,
+        answer: impl Fn(NodeId, &BlobId) -> Option<Bytes> + Send + Sync + 'static,
+    ) -> Self {
         let folder = tempfile::tempdir().unwrap();
         let store = Store::open(folder.path()).unwrap();
         let system = System::new(SystemConfig::default());
@@ -48,8 +61,15 @@ impl Bed {
             calls_per_caller_max: 2,
             kept_for,
         };
-        let (path, policy) = (ActorPath::new("node/kept_results"), PolicyHandle::default());
-        let (kept, upkeep) = actor(&system, path, &store, cluster, vault, policy, settings).unwrap();
+        let parts = KeptParts {
+            blobs: service_with(&store, cluster.clone(), answer),
+            store,
+            cluster,
+            vault,
+            policy: PolicyHandle::default(),
+            settings,
+        };
+        let (kept, upkeep) = actor(&system, ActorPath::new("node/kept_results"), parts).unwrap();
         Self {
             kept,
             system,
@@ -282,11 +302,11 @@ async fn a_file_stays_until_its_record_expires() {
         let run = bed.claimed("{}").await;
         run.end(&done()).await;
         let context = &bed.kept.context;
-        let blob = blobs_of(&context.store).unwrap().into_iter().next().unwrap();
-        context
-            .remove_expired(&context.take_stock().expired)
-            .await
-            .unwrap();
+        let record = context.records.get(&run.id().to_string()).unwrap().unwrap();
+        let blob: BlobId = record.blob.parse().unwrap();
+        let sweeper = context.blobs.child(&bed.system, ActorPath::new("node/blobs"));
+        let _root = testkit::start(&bed.system, vec![sweeper]).await.unwrap();
+        bed.kept.sweep().await.unwrap();
         assert_eq!(context.store.blobs().contains(&blob).await, stays);
         assert_eq!(bed.kept.expired_remain_for().is_none(), stays);
         assert_eq!(bed.kept.get(run.id(), None).await.is_ok(), stays);
@@ -327,15 +347,16 @@ async fn unread_results_stay_and_refuse_only_new_calls_of_their_caller() {
 
 #[tokio::test]
 async fn the_record_of_an_ended_call_starts_the_copy() {
-    let (mut bed, of_runner) = (Bed::new(DAY).await, Bed::new(DAY).await);
+    let of_runner = Bed::new(DAY).await;
     let key = of_runner.ended("{}", 1).await.to_string();
     let mut record = of_runner.kept.context.records.get(&key).unwrap().unwrap();
     let is_fetched = Arc::new(Notify::new());
     let fetched = Arc::clone(&is_fetched);
-    bed.kept.fetch_with(Arc::new(move |_, _, _| {
+    let answer = move |_, _: &BlobId| {
         fetched.notify_one();
-        Box::pin(std::future::ready(Ok(None)))
-    }));
+        None
+    };
+    let mut bed = Bed::fetching(alone(), DAY, answer).await;
     let children = vec![bed.upkeep.take().unwrap()];
     let _root = testkit::start(&bed.system, children).await.unwrap();
 
@@ -351,21 +372,19 @@ async fn the_record_of_an_ended_call_starts_the_copy() {
 #[tokio::test]
 async fn a_result_is_on_a_second_node_before_its_call_ends() {
     let (net, mut beds) = (Net::new(4, 4), Vec::new());
-    for number in 0..4 {
+    for number in 0..3 {
         beds.push(Bed::on(net.node(number), DAY).await);
     }
+    let of_runner = Arc::clone(&beds[0].kept.context);
+    let answer = move |_, blob: &BlobId| {
+        assert_eq!(of_runner.index.count("unfinished/").unwrap(), 1);
+        assert_eq!(of_runner.here.lock().ending.len(), 1, "a stop waits for the copy");
+        of_runner.blobs.read_blocking(blob).unwrap()
+    };
+    beds.push(Bed::fetching(net.node(3), DAY, answer).await);
     // Node 1 is dead, and node 2 cannot fetch files.
     net.kill(1);
     let (runner, second) = (&beds[0].kept.context, &beds[3].kept.context);
-    let of_runner = Arc::clone(runner);
-    beds[3].kept.fetch_with(Arc::new(move |_, blob, _| {
-        let runner = Arc::clone(&of_runner);
-        Box::pin(async move {
-            assert_eq!(runner.index.count("unfinished/").unwrap(), 1);
-            assert_eq!(runner.here.lock().ending.len(), 1, "a stop waits for the copy");
-            Ok(runner.store.blobs().get(&blob).await.unwrap())
-        })
-    }));
     // The nodes are asked in random order.
     for arguments in ["1", "2", "3", "4", "5", "6"] {
         let key = beds[0].ended(arguments, 1).await.to_string();

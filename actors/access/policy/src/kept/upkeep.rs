@@ -118,7 +118,9 @@ impl KeptHandle {
         let context = Arc::clone(&self.context);
         let stock = tokio::task::spawn_blocking(move || context.take_stock());
         let stock = stock.await.unwrap_or_default();
-        match self.context.remove_expired(&stock.expired).await {
+        let removed = self.context.remove_expired(&stock.expired).await;
+        self.context.blobs.sweep_now().await;
+        match removed {
             Err(WriteError::Conflict(_)) => Ok(()), // another node has removed the records
             removed => removed,
         }
@@ -333,8 +335,11 @@ impl KeptContext {
                 else {
                     continue;
                 };
-                if let Ok(blob) = record.blob.parse::<BlobId>() {
-                    self.store.blobs().remove(&blob).await?;
+                if let Ok(blob) = record.blob.parse::<BlobId>()
+                    && self.blobs.path(&blob).exists()
+                {
+                    self.blobs.recorded([&blob]);
+                    self.blobs.sweep_soon();
                 }
                 if record.expires_at.plus(REMOVED_AFTER) <= now() {
                     self.records.guard_into(&mut batch, key, Some(known.version));

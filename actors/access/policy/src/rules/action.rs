@@ -34,8 +34,6 @@ pub enum Arguments<'a> {
     Any,
     /// As the server gets them.
     Given(Option<&'a RawValue>),
-    /// Those in the parameters of a call. They are looked for only if a condition needs them.
-    OfCall(Option<&'a RawValue>),
 }
 
 impl<'a> Action<'a> {

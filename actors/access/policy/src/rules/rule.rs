@@ -1,7 +1,6 @@
 //! One rule, and whether it applies to an action at a server or through a virtual server. Pure.
 
 use troupe_protocol::access::{AccessRule, RuleEffect, Via};
-use troupe_protocol::jsonrpc::edit;
 use troupe_protocol::pattern::{matches, matches_any};
 
 use super::action::{Action, Arguments, covers};
@@ -209,7 +208,6 @@ impl CompiledRule {
             _ if !condition.needs_arguments => None,
             Arguments::Any => return Applies::Perhaps,
             Arguments::Given(arguments) => arguments,
-            Arguments::OfCall(params) => params.and_then(|params| edit::member(params, "arguments")),
         };
         // The rule of an owner does not stop users from creating keys, so a new key must not evade it.
         let may_evade = |key: &KeyFacts| key.is_self_made && key.id.as_ulid() > self.rule.id.as_ulid();

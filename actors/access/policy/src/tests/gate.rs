@@ -266,6 +266,36 @@ fn a_call_has_one_name_and_one_object_of_arguments() {
 }
 
 #[test]
+fn the_gate_reads_escaped_and_repeated_members_as_the_connection_does() {
+    let (principal, server) = (Principal::anonymous(), ServerName::new("shop").unwrap());
+    for (text, is_unambiguous) in [
+        (r#"{"n\u0061me":"p\u0061y","\u0061rguments":{"name":"x"}}"#, true),
+        (
+            r#"{"name":"look","arguments":{"name":"x"},"n\u0061me":"pay"}"#,
+            false,
+        ),
+        (
+            r#"{"arguments":{},"name":"pay","\u0061rguments":{"name":"x"}}"#,
+            false,
+        ),
+    ] {
+        let params = crate::params::Params::from(RawValue::from_string(text.to_owned()).unwrap());
+        let envelope = crate::params::Envelope::of(Some(&params));
+        let call = CallContext::with_envelope(
+            &CallSource::Mcp,
+            &principal,
+            &server,
+            method::TOOLS_CALL,
+            envelope,
+        );
+        assert_eq!(call.subject(), "pay", "{text}");
+        assert_eq!(envelope.subject(call.method).unwrap(), "pay", "{text}");
+        assert_eq!(call.arguments().unwrap().get(), r#"{"name":"x"}"#, "{text}");
+        assert_eq!(call.check_unambiguous().is_ok(), is_unambiguous, "{text}");
+    }
+}
+
+#[test]
 fn limits_count_no_call_that_may_be_of_another_tool() {
     let gate = CallGate::default();
     gate.limit_by(Arc::new(OneAtOnce::default()));

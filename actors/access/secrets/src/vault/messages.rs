@@ -260,11 +260,17 @@ impl VaultHandle {
 
     /// Whether a secret has this value.
     pub fn has_value(&self, name: &SecretName, value: &SecretString) -> bool {
+        self.value_of(name)
+            .is_some_and(|clear| clear.expose_secret() == value.expose_secret())
+    }
+
+    /// The value of a secret, if it is set and opens. This does not count as a use.
+    pub fn value_of(&self, name: &SecretName) -> Option<SecretString> {
         let Ok(Some(VaultRecord::Secret(secret))) = self.secrets.get(&record_key(name)) else {
-            return false;
+            return None;
         };
-        let clear = self.key.decrypt(name.as_str(), &secret.sealed);
-        clear.is_ok_and(|clear| clear.as_str() == value.expose_secret())
+        let clear = self.key.decrypt(name.as_str(), &secret.sealed).ok()?;
+        Some(SecretString::from(clear.as_str()))
     }
 
     /// Names of the secrets that are set or removed from now on, at any node, and of those whose source has another value; `None`

@@ -1,11 +1,12 @@
 //! The replicated trees that hold the records of documents and collections, and the versions of each path.
 
+use troupe_blobs::RecordedBlobs;
 use troupe_protocol::access::RuleCaller;
 use troupe_protocol::document::{CollectionName, DocumentId};
 use troupe_protocol::time::Timestamp;
 use troupe_runtime::Deadline;
 use troupe_store::replicated::{RecordKey, WRITE_WITHIN};
-use troupe_store::{RecordBatch, ReplicatedTree, Store, StoreError, TreeFeed, WriteError};
+use troupe_store::{BlobId, RecordBatch, ReplicatedTree, Store, StoreError, TreeFeed, WriteError};
 
 use super::{CollectionRecord, DocumentRecord, Stage, Version};
 use crate::documents::error::DocumentError;
@@ -103,12 +104,9 @@ impl DocumentTrees {
         }
     }
 
-    /// Whether every document can be read: only then is it known which files are needed.
-    ///
-    /// # Errors
-    /// When the store cannot be read.
-    pub fn are_readable(&self) -> Result<bool, StoreError> {
-        self.documents.is_readable()
+    /// The blobs that each document names.
+    pub fn recorded_blobs(&self) -> RecordedBlobs<DocumentRecord, Vec<BlobId>> {
+        RecordedBlobs::new(self.documents.clone(), |record| record.blobs().cloned().collect())
     }
 
     /// Whether there is such a document.

@@ -1,22 +1,10 @@
 //! A node of a cluster whose disk refuses files.
 
-use futures::future::BoxFuture;
+use troupe_blobs::testkit::service_with;
 use troupe_cluster::testkit::Net;
-use troupe_protocol::id::NodeId;
 use troupe_store::replicated::testkit::join;
 
 use super::*;
-
-/// Brings a blob from any of these stores.
-struct AnyOf(Vec<Store>);
-
-impl Carrier for AnyOf {
-    fn fetch(&self, _: NodeId, id: BlobId, _: Deadline) -> BoxFuture<'static, Result<Option<Bytes>, String>> {
-        let mut paths = self.0.iter().map(|store| store.blobs().path(&id));
-        let content = paths.find_map(|path| std::fs::read(path).ok());
-        Box::pin(async { Ok(content.map(Bytes::from)) })
-    }
-}
 
 #[tokio::test]
 async fn another_node_reads_a_document_whose_file_the_assigned_node_cannot_store() {
@@ -25,9 +13,14 @@ async fn another_node_reads_a_document_whose_file_the_assigned_node_cannot_store
     let (net, mut beds) = (Net::new(3, 3), Vec::new());
     for (number, store) in stores.iter().enumerate() {
         let blind: ReadPicture = Arc::new(|_| Box::pin(async { Ok(Picture::default()) }));
-        let bed = bed_in(net.node(number), store, Reranker::new(Vec::new()), blind).await;
-        bed.documents.set_carrier(Arc::new(AnyOf(stores.clone())));
-        beds.push(bed);
+        let all = stores.clone();
+        let blobs = service_with(store, net.node(number), move |_, id| {
+            let mut paths = all.iter().map(|store| store.blobs().path(id));
+            paths.find_map(|path| std::fs::read(path).ok()).map(Bytes::from)
+        });
+        let embedder = Embedder::start(OwnModel::English, Vec::new());
+        let reranker = Reranker::new(Vec::new());
+        beds.push(bed_on(blobs, net.node(number), store, embedder, reranker, blind).await);
     }
     let ada = named("ada", Role::User);
     // Until one is assigned to the last node.

@@ -124,8 +124,12 @@ impl Gateway {
             (era, requested),
             (Era::Legacy, method::TASKS_RESULT) | (Era::Modern, method::TASKS_GET)
         );
-        if carries_outcome && outcome.is_some() {
-            self.parts.upstreams.deliver_long_call(call.id);
+        if carries_outcome && let Some(ended) = outcome.take() {
+            let upstreams = &self.parts.upstreams;
+            let is_declared = request.is_notice_declared();
+            let told = upstreams.with_structured_notice(&call, &request.client.principal, ended, is_declared);
+            outcome = Some(told.await);
+            upstreams.deliver_long_call(call.id);
         }
         if let Some(Ok(RawReply::Result(result))) = outcome.as_ref().map(|outcome| &outcome.reply)
             && let Some(own) = mapping::created_id(result)

@@ -13,14 +13,17 @@ use troupe_protocol::server::{Audience, ServerName};
 use troupe_protocol::upstream::{StartProgress, UpstreamInfo, UpstreamState};
 use troupe_runtime::Deadline;
 
-use crate::upstream::{BUSY_RESULT, CallOptions, UpstreamsHandle};
+use crate::upstream::{BUSY_RESULT, CallOptions, UpstreamHandle, UpstreamsHandle};
+
+/// When Troupe has suspended a process for so long during a probe, the node answers for it.
+const SUSPENDED_MAX: Duration = Duration::from_millis(200);
 
 /// A server's answer to a probe.
 #[derive(Debug, Clone)]
 pub struct Answer {
     /// The round-trip time of the exchange, without what a start took.
     pub latency: Duration,
-    /// Whether the node has answered for a process that works on a call.
+    /// Whether the node has answered for a process that works on a call, or that it has suspended.
     pub is_busy: bool,
     /// The server's description of itself.
     pub info: Arc<UpstreamInfo>,
@@ -100,7 +103,7 @@ impl Reach for UpstreamsHandle {
         name: &'a ServerName,
         deadline: Deadline,
     ) -> BoxFuture<'a, Result<Answer, Failure>> {
-        Box::pin(exchange(self, name, deadline).map_err(move |error| failure(self, name, error)))
+        Box::pin(probe(self, name, deadline).map_err(move |error| failure(self, name, error)))
     }
 
     fn start_progress(&self, name: &ServerName) -> Option<StartProgress> {
@@ -126,18 +129,45 @@ fn failure(upstreams: &UpstreamsHandle, name: &ServerName, error: UpstreamError)
     }
 }
 
-async fn exchange(
+/// Makes an exchange. The time in which the process is suspended counts neither as latency nor towards a failure.
+async fn probe(
     upstreams: &UpstreamsHandle,
     name: &ServerName,
     deadline: Deadline,
 ) -> Result<Answer, UpstreamError> {
     let server = upstreams.get(name, deadline).await?;
+    let suspended_before = upstreams.suspended_for(name);
+    let suspended = || upstreams.suspended_for(name).saturating_sub(suspended_before);
+    let suspended_max = SUSPENDED_MAX.min(deadline.remaining() / 4);
+    let suspended_for_long = async {
+        while suspended() <= suspended_max {
+            tokio::time::sleep(suspended_max / 2).await;
+        }
+    };
+    tokio::select! {
+        biased;
+        answer = exchange(&server, deadline) => {
+            let mut answer = answer?;
+            answer.latency = answer.latency.saturating_sub(suspended());
+            Ok(answer)
+        }
+        () = suspended_for_long => Ok(Answer {
+            latency: Duration::ZERO,
+            is_busy: true,
+            info: server.info(),
+            tool_names: None,
+            transport: server.other_transport(),
+            rejection: None,
+        }),
+    }
+}
+
+async fn exchange(server: &UpstreamHandle, deadline: Deadline) -> Result<Answer, UpstreamError> {
     let info = server.info();
     let method = match info.era {
         Era::Legacy => method::PING,
         Era::Modern => method::DISCOVER,
     };
-    let server = &server;
     let timed = |method: &'static str| async move {
         let began = Instant::now();
         let reply = server.request(method, None, CallOptions::own(deadline)).await?;

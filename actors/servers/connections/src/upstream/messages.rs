@@ -65,6 +65,8 @@ pub struct CallOptions {
     pub answers_early: bool,
     /// Whether a long call returns [`UpstreamError::StillRunning`] as soon as it is sent or waits for approval, also if it has ended.
     pub answers_at_once: bool,
+    /// Whether the client's list of tools [declares the notice](troupe_policy::guards::with_declared_notice) in closed output schemas.
+    pub is_notice_declared: bool,
     /// The ID of the call, if it is a long call. A request with the ID of an existing call joins that call.
     pub long_call: Option<LongCallId>,
 }
@@ -88,6 +90,7 @@ impl CallOptions {
             script: None,
             answers_early: false,
             answers_at_once: false,
+            is_notice_declared: false,
             long_call: None,
         }
     }

@@ -2,7 +2,6 @@
 //!
 //! # Layout
 //! - `call`: from the caller, through [`UpstreamsHandle`], to a connection; `transport`: from there to the server
-//! - `params`: a request's parameters, whose envelope is read once
 //! - `placed`: the detour to servers that run on one node of the cluster, such as child processes
 //! - `session`: people's MCP sessions at servers with a URL, which outlive their connections
 //! - `long`: calls that continue without their caller
@@ -25,7 +24,6 @@ mod lifecycle;
 mod log;
 mod long;
 mod messages;
-mod params;
 mod placed;
 mod refusals;
 mod session;
@@ -38,9 +36,10 @@ mod transport;
 pub use call::call_timeout::CallTimeout;
 pub use call::calls::CallerId;
 pub use call::connection_key::{OnBehalfOf, Owner};
-pub use call::handle::{Frozen, OwnProblem, Trial, UpstreamHandle, UpstreamsHandle, WeakUpstreams};
+pub use call::handle::{HomeProcesses, OwnProblem, Trial, UpstreamHandle, UpstreamsHandle, WeakUpstreams};
 pub use call::lists::{FOR_LISTS, StoredLists, is_same_list};
 pub(crate) use call::pooled_server::busy::BUSY_RESULT;
+pub use call::process_tree::mapped_inodes;
 pub use call::processes::{Homes, ServerProcesses};
 pub use call::retry::is_harmless;
 pub use credentials::account::{AccountKey, CONNECT_TOOL, TokenExchange, is_secret_of_owner};
@@ -60,6 +59,7 @@ pub use transport::stdio::package_locks::{PackageLocks, open_trees};
 pub use transport::stdio::process::ProcessLimits;
 pub use transport::stdio::server_files::ServerFiles;
 pub use troupe_policy::kept::Outcome;
+use troupe_policy::params;
 
 #[cfg(test)]
 pub(crate) mod tests;

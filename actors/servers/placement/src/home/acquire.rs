@@ -1,5 +1,6 @@
 //! How a node becomes the holder of a server's files. No process starts before that.
 
+use std::path::Path;
 use std::time::Duration;
 
 use futures::future::BoxFuture;
@@ -13,11 +14,12 @@ use troupe_runtime::Deadline;
 use troupe_store::BlobId;
 use troupe_store::replicated::WRITE_WITHIN;
 
-use super::in_background;
+use super::transfer::open_archive;
+use super::{archive, in_background};
 use crate::error::PlacementError;
 use crate::needs::{HomesInUse, Needs};
 use crate::record::{FilesRecord, HomeCopy};
-use crate::shared::{CopyState, Shared, now};
+use crate::shared::{Shared, now};
 use crate::wire::Question;
 
 /// How long a start waits for a placement, or for a node that has its files: longer than a failure takes to be noticed.
@@ -30,7 +32,7 @@ const BEGINNINGS_MAX: usize = 8;
 enum Source {
     /// The folder that is there.
     Own,
-    /// An archive, or an empty folder; with the event that says how it differs from what the server had.
+    /// A copy, or an empty folder; with the event that says how it differs from what the server had.
     Replaced(Option<HomeCopy>, Option<(Severity, String)>),
 }
 
@@ -115,13 +117,16 @@ impl Shared {
     pub async fn acquire(&self, name: &ServerName) -> Result<(), PlacementError> {
         let local = self.local(name);
         let is_acquired = |needs: &Needs, placement: &Placement| {
-            self.upstreams.processes(name).watch_writes(needs.is_watched());
+            self.upstreams
+                .processes(name)
+                .watch_writes(self.watches_writes(needs));
             let is_held = needs
                 .files
                 .as_ref()
                 .is_some_and(|files| files.is_held_by(self.own));
             *local.claimed.lock() == Some((placement.since, needs.homes()))
                 && (is_held || !needs.is_carried())
+                && needs.bound_to().is_none_or(|node| node == self.own)
         };
         let (needs, placement) = self.placed(name)?;
         let has_other_homes =
@@ -136,7 +141,7 @@ impl Shared {
         if is_acquired(&needs, &placement) || needs.is_stateless {
             return Ok(());
         }
-        let mut state = local.folders.lock().await;
+        let _folders = local.folders.write().await;
         let (needs, placement) = self.placed(name)?;
         if is_acquired(&needs, &placement) {
             return Ok(());
@@ -145,7 +150,7 @@ impl Shared {
             return Err(PlacementError::NotHere);
         }
         if needs.is_carried() {
-            *state = CopyState::default();
+            *local.copy_state.lock() = Default::default();
             self.acquire_home(&needs, &placement).await?;
         } else {
             self.acquire_without_home(name, &placement).await?;
@@ -167,9 +172,13 @@ impl Shared {
             self.files.linearize(Deadline::within(WRITE_WITHIN)).await?;
         }
         let (needs, _) = self.placed(name)?;
-        match needs.bound_by_writes_to().filter(|node| *node != self.own) {
+        match needs.bound_to().filter(|node| *node != self.own) {
             None => Ok(()),
             Some(_) if placement.forced_to == Some(self.own) => self.note_written_here(&needs).await,
+            // Its command has just named a path of that node, and the planner is about to place it there.
+            Some(_) if needs.written_on.is_none() && placement.moving.is_none() => {
+                Err(PlacementError::NotHere)
+            }
             Some(node) => Err(self.files_away(name, node)),
         }
     }
@@ -190,17 +199,11 @@ impl Shared {
             // The only member claims nothing from others, and so starts even with a full disk.
             Source::Own if after.has_home() && self.cluster.membership().members.len() == 1 => return Ok(()),
             Source::Own => std::fs::create_dir_all(folders.homes())?,
-            Source::Replaced(mut copy, said) => {
-                if let Some(copy) = &mut copy {
-                    self.fetch(name, copy).await?;
-                    copy.nodes.retain(|node| *node != self.own);
-                    copy.nodes.push(self.own);
-                    after.began_from.insert(0, copy.id.clone());
-                    after.began_from.truncate(BEGINNINGS_MAX);
+            Source::Replaced(copy, mut said) => {
+                let advice = self.replace_homes(name, copy, &mut after).await?;
+                if let (Some((_, text)), Some(advice)) = (&mut said, advice) {
+                    *text = format!("{text} {advice}");
                 }
-                let id = copy.as_ref().map(|copy| copy.id.clone());
-                self.replace_homes(name, id, after.began_from.clone()).await?;
-                (after.copy, after.trouble) = (copy, None);
                 event = said.map(|(severity, text)| (name, severity, text));
             }
         }
@@ -284,23 +287,52 @@ impl Shared {
         Ok(Source::Replaced(Some(copy), Some(event)))
     }
 
-    /// Puts an archive, or an empty folder, in the place of the homes on this node.
+    /// Puts a copy, or an empty folder, in the place of the homes on this node, and notes that in their record. Returns the advice
+    /// for a copy that was made during a call.
     async fn replace_homes(
         &self,
         name: &ServerName,
-        copy: Option<BlobId>,
-        superseded: Vec<BlobId>,
-    ) -> Result<(), PlacementError> {
-        let (folders, processes) = (self.folders(name)?, self.upstreams.processes(name));
-        let unpacking = folders.clone();
-        let unpacked = in_background(move || unpacking.unpack(copy.as_ref())).await?;
+        mut copy: Option<HomeCopy>,
+        files: &mut FilesRecord,
+    ) -> Result<Option<String>, PlacementError> {
+        let folders = self.folders(name)?;
+        let processes = self.upstreams.processes(name);
+        let unpacked = folders.temporary()?;
+        let mut advice = None;
+        if let Some(copy) = &mut copy {
+            let _pins = self.fetch_pinned(name, copy).await?;
+            copy.nodes.retain(|node| *node != self.own);
+            copy.nodes.push(self.own);
+            if let Some(during_call) = self.during_call(copy).await? {
+                advice = Some(during_call.advice(name));
+                files.revertible = during_call.revertible;
+            }
+            files
+                .began_from
+                .insert(0, self.unpack(name, copy, unpacked.path()).await?);
+            files.began_from.truncate(BEGINNINGS_MAX);
+        } else {
+            files.revertible = None;
+        }
+        files.copy = copy;
+        files.trouble = None;
         // Only after a restore, or a change of the server's settings, do any run.
         processes.kill().await;
-        self.discard_homes(name, superseded).await?;
+        self.discard_homes(name, files.began_from.clone()).await?;
         folders.adopt(unpacked)?;
         // One may have been starting meanwhile.
         processes.kill().await;
-        Ok(())
+        Ok(advice)
+    }
+
+    /// Returns the ID of the copy's archive.
+    async fn unpack(&self, name: &ServerName, copy: &HomeCopy, to: &Path) -> Result<BlobId, PlacementError> {
+        self.blobs.check_space(copy.bytes)?;
+        let folders = self.folders(name)?;
+        let blobs = self.blobs.clone();
+        let copy = copy.clone();
+        let to = to.to_owned();
+        in_background(move || Ok(archive::unpack(open_archive(&blobs, &folders, &copy)?, &to)?)).await
     }
 
     pub(super) async fn discard_homes(
@@ -309,7 +341,7 @@ impl Shared {
         superseded: Vec<BlobId>,
     ) -> Result<(), PlacementError> {
         let folders = self.folders(name)?;
-        if let Some(place) = in_background(move || folders.discard_homes(&superseded)).await? {
+        if let Some(place) = in_background(move || Ok(folders.discard_homes(&superseded)?)).await? {
             let node = self.cluster.name_of(self.own);
             let text = format!(
                 "{name} had other files on {node} than those that it uses now. They were set aside in {place}."
@@ -336,7 +368,7 @@ impl Shared {
 
     async fn note_writes(&self, name: &ServerName) -> Result<(), PlacementError> {
         let (needs, _) = self.placed(name)?;
-        if needs.is_watched() {
+        if self.watches_writes(&needs) {
             self.note_written_here(&needs).await?;
         }
         self.upstreams.processes(name).watch_writes(false);

@@ -1,10 +1,12 @@
-//! The folder with a server's homes as one tar archive. The same content gives the same archive. All of this blocks.
+//! A server's homes as a tar archive. The same content gives the same archive, and the archives of all homes, one after the other, are
+//! that of their folder. All of this blocks.
 //!
 //! The server controls what is in the folder, and the node reads it with its own rights. So links are kept as links, never followed.
 
 use std::fs::{self, File, Metadata};
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::io::{self, BufReader, BufWriter, Read, Write};
+use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 
 use sha2::{Digest, Sha256};
@@ -12,47 +14,94 @@ use tar::{EntryType, Header};
 use troupe_sandbox::layer;
 use troupe_store::BlobId;
 
-/// What an entry takes in an archive beside its content, so that the limit on bytes bounds their number, too.
-const ENTRY_BYTES: u64 = 512;
+/// The size of a header. Contents are padded to a multiple of it.
+pub(super) const BLOCK_BYTES: u64 = 512;
+/// What follows the last entry.
+pub(super) const END: [u8; 1024] = [0; 1024];
 
-/// The entries of a folder, in the order of their paths.
+/// A file, folder or link, by its path within the folder of all homes.
+pub(super) struct Entry {
+    pub path: PathBuf,
+    pub metadata: Metadata,
+}
+
+impl Entry {
+    fn content_bytes(&self) -> u64 {
+        if self.metadata.is_file() {
+            self.metadata.len()
+        } else {
+            0
+        }
+    }
+
+    /// With its header, so that the limit on bytes bounds the number of entries, too.
+    pub fn bytes(&self) -> u64 {
+        BLOCK_BYTES.saturating_add(self.content_bytes())
+    }
+}
+
+/// A number that changes with the entries and their contents. A program can set the time of a modification, but not that of a change.
+pub(super) fn stamp_of(entries: &[Entry]) -> u64 {
+    let mut hasher = DefaultHasher::new();
+    for Entry { path, metadata } in entries {
+        (path, metadata.ino(), metadata.mode()).hash(&mut hasher);
+        // The times of a folder change with its entries, of which some are left out.
+        if !metadata.is_dir() {
+            (metadata.len(), metadata.ctime(), metadata.ctime_nsec()).hash(&mut hasher);
+        }
+    }
+    hasher.finish()
+}
+
+/// The entries of homes, in the order of their paths.
 pub(super) struct Listing {
     root: PathBuf,
-    entries: Vec<(PathBuf, Metadata)>,
+    pub entries: Vec<Entry>,
     /// The listing is incomplete if this exceeds its limit.
     pub bytes: u64,
 }
 
 impl Listing {
-    /// Lists `USER/home` and what the server wrote in `USER/layer`, but not `USER/tmp`. Sockets and pipes are left out.
+    /// Lists all homes in `root`.
     pub fn of(root: &Path, bytes_max: u64) -> io::Result<Self> {
+        Self::of_paths(root, names_in(root, Path::new(""))?, bytes_max)
+    }
+
+    /// Lists one of them.
+    pub fn of_home(root: &Path, home: &str, bytes_max: u64) -> io::Result<Self> {
+        Self::of_paths(root, vec![PathBuf::from(home)], bytes_max)
+    }
+
+    /// Lists `USER/home` and what the server wrote in `USER/layer`, but not `USER/tmp`. Sockets and pipes are left out.
+    fn of_paths(root: &Path, mut paths: Vec<PathBuf>, bytes_max: u64) -> io::Result<Self> {
         let root = fs::canonicalize(root)?;
-        let (mut entries, mut bytes, mut folders) = (Vec::new(), 0u64, vec![PathBuf::new()]);
-        while let Some(folder) = folders.pop() {
-            for entry in fs::read_dir(root.join(&folder))? {
-                let entry = entry?;
-                let (path, metadata) = (folder.join(entry.file_name()), entry.metadata()?);
-                let is_temporary = path.components().count() == 2 && path.ends_with("tmp");
-                if is_temporary || !(metadata.is_dir() || metadata.is_file() || metadata.is_symlink()) {
-                    continue;
-                }
-                if metadata.is_dir() {
-                    folders.push(path.clone());
-                } else if is_of_package(&path, &metadata) {
-                    continue;
-                }
-                bytes =
-                    bytes.saturating_add(ENTRY_BYTES + if metadata.is_file() { metadata.len() } else { 0 });
-                if bytes > bytes_max {
-                    return Ok(Self { root, entries, bytes });
-                }
-                entries.push((path, metadata));
+        let mut entries = Vec::new();
+        let mut bytes = 0u64;
+        while let Some(path) = paths.pop() {
+            let metadata = match fs::symlink_metadata(root.join(&path)) {
+                Err(error) if has_vanished(&error) => continue,
+                metadata => metadata?,
+            };
+            let is_temporary = path.components().count() == 2 && path.ends_with("tmp");
+            if is_temporary || !(metadata.is_dir() || metadata.is_file() || metadata.is_symlink()) {
+                continue;
             }
+            if metadata.is_dir() {
+                paths.extend(names_in(&root, &path)?);
+            } else if is_of_package(&path, &metadata) {
+                continue;
+            }
+            let entry = Entry { path, metadata };
+            bytes = bytes.saturating_add(entry.bytes());
+            if bytes > bytes_max {
+                return Ok(Self { root, entries, bytes });
+            }
+            entries.push(entry);
         }
         // A folder of the package stays only if it leads to something else. In this order, that comes right before it.
-        entries.sort_by(|(one, _), (other, _)| other.cmp(one));
+        entries.sort_by(|one, other| other.path.cmp(&one.path));
         let mut last = PathBuf::new();
-        entries.retain(|(path, metadata)| {
+        entries.retain(|Entry { path, metadata }| {
             let is_kept = last.starts_with(path) || !is_of_package(path, metadata);
             if is_kept {
                 last.clone_from(path);
@@ -63,45 +112,54 @@ impl Listing {
         Ok(Self { root, entries, bytes })
     }
 
-    /// A number that changes with the entries, their sizes and their times.
     pub fn stamp(&self) -> u64 {
-        let mut hasher = DefaultHasher::new();
-        for (path, metadata) in &self.entries {
-            (path, metadata.len(), metadata.modified().ok()).hash(&mut hasher);
-        }
-        hasher.finish()
+        stamp_of(&self.entries)
     }
 
     pub fn has_files(&self) -> bool {
-        self.entries.iter().any(|(_, metadata)| !metadata.is_dir())
+        self.entries.iter().any(|entry| !entry.metadata.is_dir())
     }
 
     /// Writes the archive, and returns its ID.
     pub fn pack(&self, out: impl Write) -> io::Result<BlobId> {
-        let mut archive = tar::Builder::new(Digesting(BufWriter::new(out), Sha256::new()));
-        for (path, metadata) in &self.entries {
-            let mut header = Header::new_gnu();
-            header.set_metadata(metadata);
-            header.set_uid(0);
-            header.set_gid(0);
-            if metadata.is_file() {
-                // Its header has the size, whatever the file has by now.
-                let content = self.open(path)?.chain(io::repeat(0)).take(metadata.len());
-                archive.append_data(&mut header, path, content)?;
-                continue;
-            }
-            // Unpacking does not keep these times.
-            header.set_mtime(0);
-            header.set_size(0);
-            if header.entry_type() == EntryType::Symlink {
-                archive.append_link(&mut header, path, fs::read_link(self.root.join(path))?)?;
-            } else {
-                archive.append_data(&mut header, path, io::empty())?;
+        let mut archive = tar::Builder::new(Digesting::new(BufWriter::new(out)));
+        for entry in &self.entries {
+            if let Some(mut content) = self.begin_entry(entry, &mut archive)? {
+                io::copy(&mut content, archive.get_mut())?;
             }
         }
-        let Digesting(mut out, digest) = archive.into_inner()?;
-        out.flush()?;
-        id_from(digest)
+        let mut written = archive.into_inner()?;
+        written.flush()?;
+        written.id()
+    }
+
+    /// Writes an entry's header. Returns what must follow it, for a file.
+    pub fn begin_entry<W: Write>(
+        &self,
+        entry: &Entry,
+        archive: &mut tar::Builder<W>,
+    ) -> io::Result<Option<impl Read + use<W>>> {
+        let Entry { path, metadata } = entry;
+        let mut header = Header::new_gnu();
+        header.set_metadata(metadata);
+        header.set_uid(0);
+        header.set_gid(0);
+        if metadata.is_file() {
+            // Its header has the size, whatever the file has by now.
+            let content = self.open(path)?.take(metadata.len());
+            archive.append_data(&mut header, path, io::empty())?;
+            let padded_bytes = metadata.len().next_multiple_of(BLOCK_BYTES);
+            return Ok(Some(content.chain(io::repeat(0)).take(padded_bytes)));
+        }
+        // Unpacking does not keep these times.
+        header.set_mtime(0);
+        header.set_size(0);
+        if header.entry_type() == EntryType::Symlink {
+            archive.append_link(&mut header, path, fs::read_link(self.root.join(path))?)?;
+        } else {
+            archive.append_data(&mut header, path, io::empty())?;
+        }
+        Ok(None)
     }
 
     /// Fails if the server has replaced the file, or a folder above it, by a link since the listing.
@@ -134,36 +192,87 @@ fn is_of_package(path: &Path, metadata: &Metadata) -> bool {
     in_layer.is_ok_and(|path| layer::is_copy(path, metadata))
 }
 
-/// Unpacks an archive into an empty folder. Its content is on the disk when this returns.
-pub(super) fn unpack(archive: &Path, folder: &Path) -> io::Result<()> {
-    tar::Archive::new(BufReader::new(File::open(archive)?)).unpack(folder)?;
+/// The paths of a folder's entries.
+fn names_in(root: &Path, folder: &Path) -> io::Result<Vec<PathBuf>> {
+    match fs::read_dir(root.join(folder)) {
+        Err(error) if has_vanished(&error) => Ok(Vec::new()),
+        entries => entries?
+            .map(|entry| Ok(folder.join(entry?.file_name())))
+            .collect(),
+    }
+}
+
+/// Whether the server has removed or replaced an entry since its folder was read.
+fn has_vanished(error: &io::Error) -> bool {
+    matches!(
+        error.kind(),
+        io::ErrorKind::NotFound | io::ErrorKind::NotADirectory
+    )
+}
+
+/// Unpacks an archive into an empty folder, and returns its ID. Its content is on the disk when this returns.
+pub(super) fn unpack(archive: impl Read, folder: &Path) -> io::Result<BlobId> {
+    let mut read = Digesting::new(BufReader::new(archive));
+    tar::Archive::new(&mut read).unpack(folder)?;
+    io::copy(&mut read, &mut io::sink())?;
     #[cfg(target_os = "linux")]
     rustix::fs::syncfs(File::open(folder)?)?;
-    Ok(())
+    read.id()
 }
 
-pub(super) fn id_of(archive: &Path) -> io::Result<BlobId> {
-    let mut digesting = Digesting(io::sink(), Sha256::new());
-    io::copy(&mut BufReader::new(File::open(archive)?), &mut digesting)?;
-    id_from(digesting.1)
-}
-
-fn id_from(digest: Sha256) -> io::Result<BlobId> {
-    hex::encode(digest.finalize()).parse().map_err(io::Error::other)
+/// The name of each home in an archive, and the bytes that it takes there, in their order.
+pub(super) fn homes_in(archive: &Path) -> io::Result<Vec<(String, u64)>> {
+    let mut homes: Vec<(String, u64)> = Vec::new();
+    let mut start = 0;
+    for entry in tar::Archive::new(File::open(archive)?).entries_with_seek()? {
+        let entry = entry?;
+        let path = entry.path()?;
+        let home = path.iter().next().unwrap_or_default().to_string_lossy();
+        let end = (entry.raw_file_position() + entry.size()).next_multiple_of(BLOCK_BYTES);
+        match homes.last_mut() {
+            Some((last, bytes)) if *last == home => *bytes += end - start,
+            _ => homes.push((home.into_owned(), end - start)),
+        }
+        start = end;
+    }
+    Ok(homes)
 }
 
 /// Passes bytes on, and computes their digest.
-struct Digesting<W>(W, Sha256);
+pub(super) struct Digesting<T> {
+    inner: T,
+    digest: Sha256,
+}
+
+impl<T> Digesting<T> {
+    pub fn new(inner: T) -> Self {
+        let digest = Sha256::new();
+        Self { inner, digest }
+    }
+
+    pub fn id(self) -> io::Result<BlobId> {
+        let digest = hex::encode(self.digest.finalize());
+        digest.parse().map_err(io::Error::other)
+    }
+}
+
+impl<R: Read> Read for Digesting<R> {
+    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
+        let read = self.inner.read(buffer)?;
+        self.digest.update(&buffer[..read]);
+        Ok(read)
+    }
+}
 
 impl<W: Write> Write for Digesting<W> {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
-        let written = self.0.write(bytes)?;
-        self.1.update(&bytes[..written]);
+        let written = self.inner.write(bytes)?;
+        self.digest.update(&bytes[..written]);
         Ok(written)
     }
 
     fn flush(&mut self) -> io::Result<()> {
-        self.0.flush()
+        self.inner.flush()
     }
 }
 
@@ -203,7 +312,11 @@ mod tests {
             .unwrap()
             .pack(File::create(&archive).unwrap())
             .unwrap();
-        assert_eq!(id_of(&archive).unwrap(), id);
+        let archive_bytes = fs::metadata(&archive).unwrap().len() - END.len() as u64;
+        assert_eq!(
+            homes_in(&archive).unwrap(),
+            [("1-shared".to_owned(), archive_bytes)]
+        );
         assert!(
             !fs::read(&archive)
                 .unwrap()
@@ -212,7 +325,7 @@ mod tests {
         );
 
         let arrived = tempfile::tempdir().unwrap();
-        unpack(&archive, arrived.path()).unwrap();
+        assert_eq!(unpack(File::open(&archive).unwrap(), arrived.path()).unwrap(), id);
         let user = arrived.path().join("1-shared");
         assert_eq!(
             fs::read_to_string(user.join("home/notes/tmp/ä b.txt")).unwrap(),
@@ -252,7 +365,7 @@ mod tests {
         let paths = listing
             .entries
             .iter()
-            .filter_map(|(path, _)| path.strip_prefix("1-shared/layer").ok());
+            .filter_map(|entry| entry.path.strip_prefix("1-shared/layer").ok());
         assert_eq!(paths.collect::<Vec<_>>(), ["", "lib", "lib/data"].map(Path::new));
     }
 

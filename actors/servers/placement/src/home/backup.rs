@@ -1,5 +1,7 @@
-//! The homes of servers in a backup.
+//! The homes of servers in a backup, which has one archive for each server.
 
+use std::fs::File;
+use std::io::Read;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
@@ -10,10 +12,15 @@ use troupe_protocol::time::Timestamp;
 use troupe_runtime::Deadline;
 use troupe_store::BlobId;
 
-use super::folders::link;
+use super::archive::homes_in;
+use super::chunks::chunks_of;
+use super::folders::{Folders, link};
+use super::in_background;
+use super::index::{CopyIndex, HomeVersion, HomeVersions, write_list};
+use super::transfer::write_archive;
 use crate::error::PlacementError;
 use crate::needs::Needs;
-use crate::record::{FilesRecord, HomeCopy, key_of};
+use crate::record::{CopyLayout, FilesRecord, HomeCopy, key_of};
 use crate::shared::Shared;
 use crate::wire::Question;
 
@@ -29,7 +36,8 @@ pub struct SavedHome {
     registered_at: Timestamp,
     /// Its copy is the archive in the backup.
     files: FilesRecord,
-    /// Whether the server has a home that is not in the backup as it was then: it was too large, or its node did not answer.
+    /// Whether the server has a home that is not in the backup as it was then: it was too large, its calls did not end,
+    /// or its node did not answer.
     pub is_incomplete: bool,
 }
 
@@ -68,6 +76,7 @@ impl Shared {
                 continue;
             };
             let mut is_incomplete = false;
+            files.revertible = None;
             if needs.is_carried() && files.has_home() {
                 (files.copy, is_incomplete) = self.save_home(&needs.name, &files, folder.path()).await;
             } else {
@@ -94,19 +103,92 @@ impl Shared {
         let asked = self
             .ask::<Option<HomeCopy>>(files.holder, Question::Copy(server.clone()))
             .await;
-        if let Ok(Some(copy)) = asked
-            && self.fetch_into(server, &copy, folder).await.is_ok()
-        {
-            return (Some(copy), false);
-        }
-        if let Some(copy) = &files.copy
-            && self.fetch_into(server, copy, folder).await.is_ok()
-        {
-            tracing::warn!(%server, "the backup has an earlier copy of a server's home folder");
-            return (Some(copy.clone()), true);
+        let current = asked.unwrap_or_else(|error| {
+            tracing::warn!(%server, %error, "cannot get a new copy of a server's home folder for the backup");
+            None
+        });
+        let recorded = files.copy.clone().map(|copy| HomeCopy {
+            is_outdated: true,
+            ..copy
+        });
+        for copy in current.into_iter().chain(recorded) {
+            match self.archive_into(server, &copy, folder).await {
+                Ok(mut archive) => {
+                    if copy.is_outdated {
+                        tracing::warn!(%server, "the backup has an earlier copy of a server's home folder");
+                    }
+                    archive.is_outdated = false;
+                    return (Some(archive), copy.is_outdated);
+                }
+                Err(error) => tracing::warn!(%server, %error, "cannot read a copy of a server's home folder"),
+            }
         }
         tracing::warn!(%server, "the backup does not contain a server's home folder");
         (None, true)
+    }
+
+    /// Puts a copy's versions between calls into a folder, as an archive that is named by its ID.
+    async fn archive_into(
+        &self,
+        server: &ServerName,
+        copy: &HomeCopy,
+        folder: &Path,
+    ) -> Result<HomeCopy, PlacementError> {
+        let _pins = self.fetch_pinned(server, copy).await?;
+        if copy.layout == CopyLayout::Archive {
+            let archive = self.folders(server)?.archive(&copy.id);
+            link(&archive, &folder.join(copy.id.as_str()))?;
+            return Ok(copy.clone());
+        }
+        let mut index = self.read_index(copy).await?;
+        for versions in index.homes.values_mut() {
+            versions.during_call = None;
+        }
+        let blobs = self.blobs.clone();
+        let copy = copy.clone();
+        let folder = folder.to_owned();
+        in_background(move || write_archive(&blobs, &index, &folder, &copy)).await
+    }
+
+    /// Makes the archive of a backup a copy on this node, in the layout that all members know.
+    async fn import(
+        &self,
+        archive: &Path,
+        folders: Folders,
+        copy: &HomeCopy,
+    ) -> Result<HomeCopy, PlacementError> {
+        let mut copy = copy.clone();
+        copy.nodes = vec![self.own];
+        if !self.has_chunked_copies() {
+            link(archive, &folders.archive(&copy.id))?;
+            return Ok(copy);
+        }
+        let archive = archive.to_owned();
+        let blobs = self.blobs.clone();
+        in_background(move || {
+            let mut file = File::open(&archive)?;
+            let mut batch = blobs.batch();
+            let mut index = CopyIndex::default();
+            for (home, bytes) in homes_in(&archive)? {
+                let chunks = chunks_of((&mut file).take(bytes), &mut batch)?;
+                let version = HomeVersion {
+                    list: write_list(&chunks, &mut batch)?,
+                    bytes,
+                    taken_at: copy.taken_at,
+                };
+                let mut versions = HomeVersions::default();
+                versions.add(version, false);
+                if index.homes.insert(home, versions).is_some() {
+                    return Err(PlacementError::Damaged);
+                }
+            }
+            copy.id = index.write(&mut batch)?;
+            copy.layout = CopyLayout::Chunks;
+            let _pins = batch.finish()?;
+            folders.keep_index(&copy.id)?;
+            Ok(copy)
+        })
+        .await
     }
 
     pub async fn restore_home(
@@ -127,11 +209,8 @@ impl Shared {
         let current = self.files.get(&key)?;
         match (&mut files.copy, archive) {
             (Some(copy), Some(archive)) => {
-                link(
-                    archive,
-                    &self.folders(&saved.server)?.named(folder).copy(&copy.id),
-                )?;
-                copy.nodes = vec![self.own];
+                let folders = self.folders(&saved.server)?.named(folder);
+                *copy = self.import(archive, folders, copy).await?;
                 if let Some(current) = current {
                     (files.holder, files.began_from) = (current.holder, current.began_from);
                     files.written_on = current.written_on.or(files.written_on);

@@ -1,185 +1,60 @@
-//! What the holder of a server's homes does: renews their copy, and hands them over. And what a former holder does.
+//! The regular copies. Each home sends its changes to the second node by itself; once a second at most, the record gets an index of all.
 
-use std::path::PathBuf;
+use std::collections::{BTreeMap, HashSet};
+use std::sync::Arc;
 use std::time::Duration;
 
 use tokio::time::Instant;
+use troupe_protocol::cluster::Placement;
 use troupe_protocol::id::NodeId;
 use troupe_protocol::server::ServerName;
 use troupe_protocol::text::shortened;
+use troupe_protocol::time::Timestamp;
 
 use super::archive::Listing;
+use super::capture::{Capture, PAUSE_MAX, Patience};
+use super::chunks::CHUNK_BYTES_AVERAGE;
 use super::in_background;
+use super::index::{CopyIndex, HomeVersion, HomeVersions, read_list};
+use super::state::{CopyState, Failure, HomeState, Look, Publishing};
 use crate::error::PlacementError;
 use crate::needs::Needs;
-use crate::record::{FilesRecord, HomeCopy, Trouble};
-use crate::shared::{CopyState, Shared, now};
+use crate::record::{CopyLayout, FilesRecord, HomeCopy, Trouble};
+use crate::shared::{Shared, now};
 use crate::wire::Question;
 
-/// The shortest pause between two copies.
+/// The shortest time between two copies of a home.
 const COPY_EVERY: Duration = Duration::from_secs(2);
-/// What copies may take of the disk and the network on average. A larger home has a longer pause.
+/// What the changes of a home may take of the disks and the network on average.
 const COPIED_BYTES_PER_S: f64 = 4e6;
 /// Looking for changes takes at most one in this many parts of the time.
 const LOOK_SHARE: u32 = 20;
-/// The pause between two looks at a home that is not copied.
-const LOOK_AT_SIZE_EVERY: Duration = Duration::from_secs(30);
-/// How long new calls wait for the running ones, before a copy is put off.
-const CALLS_END_WITHIN: Duration = Duration::from_secs(2);
-/// The same for a backup.
-const CALLS_END_WITHIN_FOR_BACKUP: Duration = Duration::from_secs(10);
-/// Longer than a tick of the clock that gives files their times: a change after a copy then changes the stamp.
-const CLOCK_TICK: Duration = Duration::from_millis(11);
+/// The same for the pauses of its processes.
+const PAUSE_SHARE: u32 = 10;
+/// The time between two looks at a home that is not copied, or that no process uses.
+const LOOK_AT_LEAST_EVERY: Duration = Duration::from_secs(30);
+const PATIENCE: Patience = Patience {
+    wait: Duration::from_secs(1),
+    hold: Duration::from_millis(100),
+};
 /// Copies that fail for this long are a warning.
 const FAILING_TOLERATED: Duration = Duration::from_secs(10);
-const PROCESS_CHECK_EVERY: Duration = Duration::from_millis(10);
 const REASON_CHARS_MAX: usize = 200;
 
+/// A server whose homes this node holds.
+struct HeldServer {
+    key: String,
+    files: FilesRecord,
+    /// The node for the copy, if it is up.
+    second: Option<NodeId>,
+    state: Arc<CopyState>,
+}
+
+fn time_to_send(bytes: u64) -> Duration {
+    Duration::from_secs_f64(bytes as f64 / COPIED_BYTES_PER_S)
+}
+
 impl Shared {
-    /// Has the second node keep a new copy, if that is due and the homes have changed.
-    pub async fn renew_copy(&self, name: &ServerName) -> Result<(), PlacementError> {
-        let local = self.local(name);
-        let mut state = local.folders.lock().await;
-        let (needs, placement) = self.placed(name)?;
-        let Some(before) = self.held_files(&needs) else {
-            return Ok(());
-        };
-        let membership = self.cluster.membership();
-        let second = placement.second.filter(|second| membership.is_alive(*second));
-        let is_early = state.next_look.is_some_and(|at| Instant::now() < at);
-        if is_early && state.second == second {
-            return Ok(());
-        }
-        (state.second, state.next_look) = (second, Some(Instant::now() + COPY_EVERY));
-        let mut after = before.clone();
-        match self.copy_if_changed(name, &mut state, &mut after).await {
-            Ok(()) => state.failing_since = None,
-            Err(PlacementError::NotHere) => return Ok(()),
-            Err(error)
-                if state.failing_since.get_or_insert_with(Instant::now).elapsed() > FAILING_TOLERATED =>
-            {
-                after.trouble = Some(Trouble::Failing(shortened(&error.to_string(), REASON_CHARS_MAX)));
-            }
-            Err(error) => return Err(error),
-        }
-        if after != *before {
-            let written = self.write_files(&needs.key(), Some(before), &after, None).await;
-            written.inspect_err(|_| state.stamp = None)?;
-        }
-        Ok(())
-    }
-
-    /// On the holder: renews a copy without its pause.
-    pub async fn hasten_copy(&self, name: &ServerName) {
-        if self
-            .needs(name)
-            .is_none_or(|needs| self.held_files(&needs).is_none())
-        {
-            return;
-        }
-        let local = self.local(name);
-        local.folders.lock().await.next_look = None;
-        let _ = self.renew_copy(name).await; // the node's loop tries again, and a failure that lasts becomes a warning
-    }
-
-    /// The archives that [`tidy`](Self::tidy) is going to remove. Blocks.
-    pub fn outdated_copies(&self, name: &ServerName) -> Vec<PathBuf> {
-        let (Ok(folders), Ok((needs, placement))) = (self.folders(name), self.placed(name)) else {
-            return Vec::new();
-        };
-        let files = needs.files.as_ref().filter(|_| needs.is_carried());
-        if !placement.runs_on(self.own) && files.is_some_and(|files| self.is_handing_over(files)) {
-            return Vec::new();
-        }
-        let needed = files.and_then(|files| files.copy.as_ref());
-        folders.copies_except(needed.map(|copy| &copy.id))
-    }
-
-    /// For a server that runs elsewhere: its next node may be reading the last archive.
-    fn is_handing_over(&self, files: &FilesRecord) -> bool {
-        files.holder == self.own || files.is_restored
-    }
-
-    async fn copy_if_changed(
-        &self,
-        name: &ServerName,
-        state: &mut CopyState,
-        files: &mut FilesRecord,
-    ) -> Result<(), PlacementError> {
-        let began = Instant::now();
-        let listing = self.list_homes(name, self.home_bytes_max).await?;
-        let is_too_large = listing.bytes > self.home_bytes_max;
-        files.trouble = is_too_large.then_some(Trouble::TooLarge);
-        let Some(second) = state.second.filter(|_| !is_too_large) else {
-            // Without a limit to its age, it would be worse than none.
-            files.copy.take_if(|_| is_too_large);
-            state.next_look = Some(began + LOOK_AT_SIZE_EVERY);
-            return Ok(());
-        };
-        state.next_look = Some(began + began.elapsed() * LOOK_SHARE);
-        let is_at_second = files
-            .copy
-            .as_ref()
-            .is_some_and(|copy| copy.nodes.contains(&second));
-        if is_at_second && state.stamp == Some(listing.stamp()) {
-            return Ok(());
-        }
-        let pause = Duration::from_secs_f64(listing.bytes as f64 / COPIED_BYTES_PER_S).max(COPY_EVERY);
-        let copied = tokio::select! {
-            copied = self.copy_to(name, second) => copied,
-            // The next node waits for this one's last archive.
-            _ = self.wait_for(name, |placement| !placement.runs_on(self.own)) => Err(PlacementError::NotHere),
-        };
-        state.next_look = Some(Instant::now() + if copied.is_ok() { pause } else { COPY_EVERY });
-        let (copy, stamp) = copied?;
-        (files.copy, state.stamp) = (Some(copy), Some(stamp));
-        Ok(())
-    }
-
-    async fn copy_to(&self, name: &ServerName, second: NodeId) -> Result<(HomeCopy, u64), PlacementError> {
-        let _turn = self.copying.acquire().await;
-        let (mut copy, stamp) = self.pack_between_calls(name, CALLS_END_WITHIN).await?;
-        self.ask::<()>(second, Question::Keep(name.clone(), copy.clone()))
-            .await?;
-        copy.nodes.push(second);
-        Ok((copy, stamp))
-    }
-
-    /// Packs the homes while no call runs, and the processes stand still. Returns their stamp, too.
-    async fn pack_between_calls(
-        &self,
-        name: &ServerName,
-        within: Duration,
-    ) -> Result<(HomeCopy, u64), PlacementError> {
-        let processes = self.upstreams.processes(name);
-        let _held = processes.hold_calls(within).await.ok_or(PlacementError::Busy)?;
-        let _frozen = self.upstreams.freeze(name);
-        tokio::time::sleep(CLOCK_TICK).await;
-        let (folders, taken_at) = (self.folders(name)?, now());
-        let listing = self.list_homes(name, u64::MAX).await?;
-        let stamp = listing.stamp();
-        let (id, bytes) = in_background(move || folders.pack(&listing)).await?;
-        // A process that is starting is not suspended.
-        if self.list_homes(name, u64::MAX).await?.stamp() != stamp {
-            return Err(PlacementError::Changed);
-        }
-        let nodes = vec![self.own];
-        Ok((
-            HomeCopy {
-                id,
-                bytes,
-                taken_at,
-                nodes,
-            },
-            stamp,
-        ))
-    }
-
-    async fn list_homes(&self, name: &ServerName, bytes_max: u64) -> Result<Listing, PlacementError> {
-        let homes = self.folders(name)?.homes();
-        Ok(in_background(move || Listing::of(&homes, bytes_max)).await?)
-    }
-
     /// The record of a server whose homes this node holds.
     pub(super) fn held_files<'a>(&self, needs: &'a Needs) -> Option<&'a FilesRecord> {
         needs
@@ -188,70 +63,405 @@ impl Shared {
             .filter(|files| needs.is_carried() && files.is_held_by(self.own))
     }
 
-    /// See [`Question::Release`].
-    pub async fn release(&self, name: &ServerName) -> Result<Option<HomeCopy>, PlacementError> {
-        let (local, processes) = (self.local(name), self.upstreams.processes(name));
-        let check_has_left = || match self.placed(name)? {
-            (_, placement) if placement.runs_on(self.own) => Err(PlacementError::NotHere),
-            (needs, _) => Ok(needs),
+    fn held_server(&self, name: &ServerName) -> Option<HeldServer> {
+        let (needs, placement) = self.placed(name).ok()?;
+        let files = self.held_files(&needs)?.clone();
+        let membership = self.cluster.membership();
+        Some(HeldServer {
+            key: needs.key(),
+            second: placement.second.filter(|second| membership.is_alive(*second)),
+            state: self.copy_state(name, files.claims),
+            files,
+        })
+    }
+
+    pub(super) fn home_states(
+        &self,
+        name: &ServerName,
+        state: &CopyState,
+    ) -> Result<BTreeMap<String, Arc<HomeState>>, PlacementError> {
+        Ok(state.of_homes(self.folders(name)?.home_names()?))
+    }
+
+    /// The homes of a server that are due for a look for changes.
+    pub fn homes_to_copy(&self, name: &ServerName) -> Vec<String> {
+        let Some(held) = self.held_server(name) else {
+            return Vec::new();
         };
-        while processes.are_running()
-            || self
-                .needs(name)
-                .is_some_and(|needs| self.runs_under_former_name(&needs))
-        {
-            check_has_left()?;
-            tokio::time::sleep(PROCESS_CHECK_EVERY).await;
-        }
-        let _folders = local.folders.lock().await;
-        // The node that asks knows better who the holder is: this one may not have applied its own claim yet.
-        if !check_has_left()?.is_carried() || !self.folders(name)?.homes().exists() {
-            return Ok(None);
-        }
-        Ok(Some(self.pack_between_calls(name, CALLS_END_WITHIN).await?.0))
+        // `publish_copy` reports a folder that cannot be read.
+        let mut homes = self.home_states(name, &held.state).unwrap_or_default();
+        let processes = self.upstreams.processes(name);
+        homes.retain(|home, state| {
+            let mut status = state.status.lock();
+            let Some(look) = status
+                .last_look
+                .as_mut()
+                .filter(|look| look.second == held.second)
+            else {
+                return true;
+            };
+            look.needs_repeat |= processes.may_use_home(home);
+            Instant::now() >= look.next_not_before
+                && (look.needs_repeat || look.began.elapsed() > LOOK_AT_LEAST_EVERY)
+        });
+        homes.into_keys().collect()
     }
 
-    /// See [`Question::Copy`].
-    pub async fn copy_for_backup(&self, name: &ServerName) -> Result<Option<HomeCopy>, PlacementError> {
+    /// Has the second node keep the changes of a home.
+    pub async fn copy_home(&self, name: &ServerName, home: &str) -> Result<(), PlacementError> {
+        let Some(held) = self.held_server(name) else {
+            return Ok(());
+        };
+        let Some(state) = held.state.of_home(home) else {
+            return Ok(());
+        };
+        let _copying = state.copying.lock().await;
+        let began = Instant::now();
+        let is_in_use = self.upstreams.processes(name).may_use_home(home);
+        let copied = self
+            .while_here(name, self.copy_if_changed(name, home, &held, &state))
+            .await;
+        let mut status = state.status.lock();
+        Failure::note(&mut status.failure, &copied);
+        let rest = match &copied {
+            Ok(rest) => *rest,
+            Err(PlacementError::PauseTooLong) => PAUSE_MAX * PAUSE_SHARE,
+            Err(_) => began.elapsed().clamp(COPY_EVERY, LOOK_AT_LEAST_EVERY),
+        };
+        status.last_look = Some(Look {
+            began,
+            next_not_before: Instant::now() + rest,
+            second: held.second,
+            needs_repeat: is_in_use || copied.is_err() || status.versions.during_call.is_some(),
+        });
+        copied.map(drop)
+    }
+
+    /// Ends the work when the server leaves, because its next node waits for this one's last copy.
+    async fn while_here<T>(
+        &self,
+        name: &ServerName,
+        work: impl Future<Output = Result<T, PlacementError>>,
+    ) -> Result<T, PlacementError> {
+        let has_left = |placement: &Placement| !placement.runs_on(self.own);
+        tokio::select! {
+            done = work => done,
+            _ = self.wait_for(name, has_left) => Err(PlacementError::NotHere),
+        }
+    }
+
+    /// Returns the time until the next look.
+    async fn copy_if_changed(
+        &self,
+        name: &ServerName,
+        home: &str,
+        held: &HeldServer,
+        state: &HomeState,
+    ) -> Result<Duration, PlacementError> {
         let local = self.local(name);
-        let _folders = local.folders.lock().await;
-        let is_held = self
-            .needs(name)
-            .is_some_and(|needs| self.held_files(&needs).is_some());
-        if !is_held || self.list_homes(name, self.home_bytes_max).await?.bytes > self.home_bytes_max {
-            return Ok(None);
+        let folders = local.folders.read().await;
+        let began = Instant::now();
+        let looked_at = now();
+        let listing = self.list_home(name, home).await?;
+        let rest = began.elapsed() * LOOK_SHARE;
+        state.status.lock().bytes = listing.bytes;
+        let is_too_large = held.state.bytes() > self.home_bytes_max;
+        let (Some(second), false) = (held.second, is_too_large) else {
+            // Versions that are not renewed would keep deleted data.
+            let mut status = state.status.lock();
+            status.versions = HomeVersions::default();
+            status.stamp = None;
+            return Ok(LOOK_AT_LEAST_EVERY);
+        };
+        let known = state.status.lock().versions.clone();
+        let is_unchanged = state.status.lock().stamp == Some(listing.stamp());
+        if is_unchanged && known.during_call.is_none() {
+            state.status.lock().current_at = Some(looked_at);
+            return Ok(rest);
         }
-        Ok(Some(
-            self.pack_between_calls(name, CALLS_END_WITHIN_FOR_BACKUP)
-                .await?
-                .0,
-        ))
+        // Otherwise this node may have most chunks already. Each new one checks the space, too.
+        if known.newest().is_some() || held.files.copy.is_none() {
+            let copied_bytes = known.newest().map_or(0, |version| version.bytes);
+            self.blobs
+                .check_space(listing.bytes.saturating_sub(copied_bytes))?;
+        }
+
+        let _turn = self.copying.acquire().await;
+        let mut reader = self.home_reader(name, home, state).await?;
+        let ahead = reader.read_ahead().await?;
+        let newest = known.newest().map(|version| &version.list);
+        let unchanged = ahead.filter(|(list, _)| Some(list) == newest);
+        if let Some((_, stamp)) = &unchanged {
+            let mut status = state.status.lock();
+            status.stamp = *stamp;
+            status.current_at = Some(looked_at);
+            if known.during_call.is_none() {
+                return Ok((began.elapsed() * LOOK_SHARE).min(LOOK_AT_LEAST_EVERY));
+            }
+        }
+        // A version made during a call is replaced as soon as the calls have ended. Release 0.4 knows no such versions.
+        let accepts_running_call = unchanged.is_none() && self.has_chunked_copies();
+        let capture = match reader.capture(PATIENCE, accepts_running_call).await {
+            Err(PlacementError::Busy) if unchanged.is_some() => return Ok(rest),
+            capture => capture?,
+        };
+        drop(reader);
+        drop(folders);
+
+        let changed_bytes = self.changed_bytes(&capture, known.newest()).await?;
+        self.send_version(name, home, &capture, second).await?;
+        let rest = rest
+            .max(capture.pause * PAUSE_SHARE)
+            .max(time_to_send(changed_bytes));
+        note_version(state, capture);
+        Ok(rest.max(COPY_EVERY))
     }
 
-    /// Removes what this node no longer needs of a server: outdated archives, and homes that another node has taken over.
-    pub async fn tidy(&self, name: &ServerName) -> Result<(), PlacementError> {
-        let folders = self.folders(name)?;
-        if !folders.homes().exists() && !folders.copies().exists() {
+    pub(super) async fn list_home(&self, name: &ServerName, home: &str) -> Result<Listing, PlacementError> {
+        let root = self.folders(name)?.homes();
+        let home = home.to_owned();
+        let bytes_max = self.home_bytes_max;
+        in_background(move || Ok(Listing::of_home(&root, &home, bytes_max)?)).await
+    }
+
+    /// An estimate. A first version counts as nothing, so that the changes after it do not wait.
+    async fn changed_bytes(
+        &self,
+        capture: &Capture,
+        earlier: Option<&HomeVersion>,
+    ) -> Result<u64, PlacementError> {
+        let Some(list) = earlier.map(|version| version.list.clone()) else {
+            return Ok(0);
+        };
+        let blobs = self.blobs.clone();
+        let earlier = in_background(move || Ok(read_list(&blobs, &list).unwrap_or_default())).await?;
+        let earlier: HashSet<_> = earlier.into_iter().collect();
+        let changed = capture.chunks.iter().filter(|id| !earlier.contains(id));
+        Ok((changed.count() * CHUNK_BYTES_AVERAGE) as u64)
+    }
+
+    /// Has the second node fetch one version, so that a large one does not hold up the index of all homes.
+    async fn send_version(
+        &self,
+        name: &ServerName,
+        home: &str,
+        capture: &Capture,
+        second: NodeId,
+    ) -> Result<(), PlacementError> {
+        if !self.has_chunked_copies() {
             return Ok(());
         }
-        let local = self.local(name);
-        let _folders = local.folders.lock().await;
-        let (needs, placement) = self.placed(name)?;
-        let files = needs.files.as_ref().filter(|_| needs.is_carried());
-        let runs_here = placement.runs_on(self.own);
-        if let Some(files) = files.filter(|_| !runs_here) {
-            if self.is_handing_over(files) {
-                return Ok(());
-            }
-            if !self.upstreams.processes(name).are_running() {
-                self.discard_homes(name, files.began_from.clone()).await?;
-            }
-        }
-        let needed = files.and_then(|files| Some(files.copy.as_ref()?.id.clone()));
-        let removing = move || {
-            folders.remove_copies_except(needed.as_ref());
-            Ok(())
+        let mut versions = HomeVersions::default();
+        versions.add(capture.version.clone(), capture.is_during_call);
+        let homes = BTreeMap::from([(home.to_owned(), versions)]);
+        let copy = self
+            .store_copy(name, &CopyIndex { homes }, capture.version.taken_at)
+            .await?;
+        self.ask(second, Question::Keep(name.clone(), copy)).await
+    }
+
+    /// Writes the newest versions into the server's record, or why there are none.
+    pub async fn publish_copy(&self, name: &ServerName) -> Result<(), PlacementError> {
+        let Some(state) = self.held_server(name).map(|held| held.state) else {
+            return Ok(());
         };
-        Ok(in_background(removing).await?)
+        let mut publishing = state.publishing.lock().await;
+        let Some(held) = self
+            .held_server(name)
+            .filter(|held| Arc::ptr_eq(&held.state, &state))
+        else {
+            return Ok(());
+        };
+        let mut after = held.files.clone();
+        after.revertible.take_if(|revertible| revertible.until < now());
+        let homes = self.home_states(name, &state)?;
+        let has_all_sizes = homes.values().all(|home| home.status.lock().last_look.is_some());
+        if state.bytes() > self.home_bytes_max {
+            // Without a limit to its age, it would be worse than none.
+            after.copy = None;
+            after.revertible = None;
+            after.trouble = Some(Trouble::TooLarge);
+        } else if has_all_sizes || after.trouble.is_none() {
+            if let Some(second) = held.second
+                && publishing.not_before.is_none_or(|at| Instant::now() >= at)
+            {
+                let renewing = self.renew_index(name, &homes, second, &mut publishing, &mut after);
+                let renewed = self.while_here(name, renewing).await;
+                Failure::note(&mut publishing.failure, &renewed);
+                if let Err(error) = renewed {
+                    tracing::debug!(server = %name, %error, "cannot renew the copy of a server's files yet");
+                    publishing.not_before = Some(Instant::now() + COPY_EVERY);
+                    // The next looks store the chunks again that this node may have lost.
+                    for home in homes.values() {
+                        home.status.lock().stamp = None;
+                    }
+                }
+            } else if held.second.is_none() {
+                publishing.failure = None;
+            }
+            after.trouble = lasting_failure(&homes, &publishing);
+        }
+        if after == held.files {
+            return Ok(());
+        }
+        self.write_files(&held.key, Some(&held.files), &after, None).await
+    }
+
+    async fn renew_index(
+        &self,
+        name: &ServerName,
+        homes: &BTreeMap<String, Arc<HomeState>>,
+        second: NodeId,
+        publishing: &mut Publishing,
+        files: &mut FilesRecord,
+    ) -> Result<(), PlacementError> {
+        let latest = publishing
+            .latest
+            .as_ref()
+            .filter(|(copy, _)| Some(copy) == files.copy.as_ref());
+        let recorded = match latest {
+            Some((_, index)) => Some(index.clone()),
+            None => self.recorded_index(files).await?,
+        };
+        let Some(index) = newest_index(homes, recorded, files.revertible.is_some()) else {
+            return Ok(());
+        };
+        let copied_at = copied_at(homes, &index);
+        let is_current = |(copy, published): &(HomeCopy, CopyIndex)| {
+            let has_layout = (copy.layout == CopyLayout::Chunks) == self.has_chunked_copies();
+            let has_time = copied_at.is_none_or(|at| at <= copy.taken_at);
+            *published == index && copy.nodes.contains(&second) && has_layout && has_time
+        };
+        if latest.is_some_and(is_current) {
+            return Ok(());
+        }
+        let mut copy = self
+            .store_copy(name, &index, copied_at.unwrap_or_else(now))
+            .await?;
+        if copy.layout == CopyLayout::Archive {
+            publishing.not_before = Some(Instant::now() + time_to_send(copy.bytes));
+        }
+        self.ask::<()>(second, Question::Keep(name.clone(), copy.clone()))
+            .await?;
+        copy.nodes.push(second);
+        files.copy = Some(copy.clone());
+        publishing.latest = Some((copy, index));
+        Ok(())
+    }
+
+    /// On the holder: copies the changed homes without waiting for their turn.
+    pub async fn hasten_copy(&self, name: &ServerName) {
+        let Some(held) = self.held_server(name) else {
+            return;
+        };
+        // The node's loop tries again, and a failure that lasts becomes a warning.
+        for home in self.home_states(name, &held.state).unwrap_or_default().keys() {
+            let _ = self.copy_home(name, home).await;
+        }
+        held.state.publishing.lock().await.not_before = None;
+        let _ = self.publish_copy(name).await;
+    }
+}
+
+fn note_version(state: &HomeState, capture: Capture) {
+    let mut status = state.status.lock();
+    status.stamp = capture.stamp;
+    status.current_at = Some(capture.version.taken_at);
+    status.versions.add(capture.version, capture.is_during_call);
+}
+
+/// The recorded index with the versions of this claim. Absent while it would lack a home that the recorded copy may have.
+fn newest_index(
+    homes: &BTreeMap<String, Arc<HomeState>>,
+    mut recorded: Option<CopyIndex>,
+    is_revertible: bool,
+) -> Option<CopyIndex> {
+    let mut index = CopyIndex::default();
+    for (home, state) in homes {
+        let earlier = recorded.as_mut().and_then(|recorded| recorded.homes.remove(home));
+        let mut versions = earlier.unwrap_or_default();
+        let status = state.status.lock();
+        if let Some(version) = &status.versions.between_calls {
+            versions.add(version.clone(), false);
+        }
+        if let Some(version) = &status.versions.during_call {
+            versions.add(version.clone(), true);
+        }
+        if !is_revertible {
+            versions.before_failover = None;
+        }
+        if versions.newest().is_some() {
+            index.homes.insert(home.clone(), versions);
+        } else if recorded.is_none() {
+            return None;
+        }
+    }
+    Some(index)
+}
+
+/// The time up to which the index has the changes of all homes. Absent without homes.
+fn copied_at(homes: &BTreeMap<String, Arc<HomeState>>, index: &CopyIndex) -> Option<Timestamp> {
+    let mut copied_at = index.newest().map(|version| version.taken_at).max()?;
+    for state in homes.values() {
+        let status = state.status.lock();
+        let may_have_changed = status.last_look.is_some_and(|look| look.needs_repeat);
+        if may_have_changed && let Some(current_at) = status.current_at {
+            copied_at = copied_at.min(current_at);
+        }
+    }
+    Some(copied_at)
+}
+
+fn lasting_failure(homes: &BTreeMap<String, Arc<HomeState>>, publishing: &Publishing) -> Option<Trouble> {
+    let trouble = |failure: Option<&Failure>| {
+        let failure = failure.filter(|failure| failure.since.elapsed() > FAILING_TOLERATED)?;
+        Some(Trouble::Failing(shortened(&failure.reason, REASON_CHARS_MAX)))
+    };
+    let of_home = homes
+        .values()
+        .find_map(|home| trouble(home.status.lock().failure.as_ref()));
+    of_home.or_else(|| trouble(publishing.failure.as_ref()))
+}
+
+#[cfg(test)]
+mod tests {
+    use troupe_store::BlobId;
+
+    use super::*;
+
+    fn version(number: u8) -> HomeVersion {
+        HomeVersion {
+            list: BlobId::of(&[number]),
+            bytes: 512,
+            taken_at: Timestamp::from_unix_ms(number.into()),
+        }
+    }
+
+    fn homes(names: &[&str]) -> BTreeMap<String, Arc<HomeState>> {
+        CopyState::default().of_homes(names.iter().map(ToString::to_string).collect())
+    }
+
+    #[test]
+    fn a_first_index_waits_for_all_homes() {
+        let homes = homes(&["1-ana", "1-bo"]);
+        homes["1-ana"].status.lock().versions.add(version(1), false);
+        assert_eq!(newest_index(&homes, None, false), None);
+        homes["1-bo"].status.lock().versions.add(version(2), false);
+        assert_eq!(newest_index(&homes, None, false).unwrap().homes.len(), 2);
+    }
+
+    #[test]
+    fn a_version_during_a_call_joins_the_recorded_one_and_a_removed_home_leaves() {
+        let mut recorded = CopyIndex::default();
+        for home in ["1-ana", "1-erased"] {
+            let versions = recorded.homes.entry(home.to_owned()).or_default();
+            versions.add(version(1), false);
+        }
+        let homes = homes(&["1-ana", "1-new"]);
+        homes["1-ana"].status.lock().versions.add(version(2), true);
+        let index = newest_index(&homes, Some(recorded), false).unwrap();
+        assert_eq!(index.homes.keys().collect::<Vec<_>>(), ["1-ana"]);
+        assert_eq!(index.homes["1-ana"].newest(), Some(&version(2)));
+        assert_eq!(index.homes["1-ana"].safer(), Some(&version(1)));
     }
 }

@@ -1,17 +1,21 @@
-//! Erasing the homes of one person on this node, and the archives that contain them.
+//! Erasing the homes of one person on this node, and the copies that contain them.
 
-use std::fs::{self, File};
+use std::fs;
 use std::io;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::time::SystemTime;
 
+use troupe_blobs::BlobService;
 use troupe_connections::upstream::Owner;
 use troupe_store::BlobId;
 
-use super::folders::SET_ASIDE;
+use super::archive::homes_in;
+use super::folders::{SET_ASIDE, copies_in, copy_in, entries};
 use super::in_background;
+use super::index::CopyIndex;
 use crate::error::PlacementError;
 use crate::needs::Needs;
+use crate::record::{CopyLayout, HomeCopy};
 use crate::shared::Shared;
 
 /// The homes of a person.
@@ -20,6 +24,7 @@ struct Unwanted {
     /// How their names end.
     endings: Vec<String>,
     spared_from: Option<SystemTime>,
+    blobs: BlobService,
 }
 
 impl Unwanted {
@@ -43,51 +48,41 @@ impl Unwanted {
         Ok(())
     }
 
-    fn is_in(&self, archive: &Path) -> io::Result<bool> {
-        if !archive.is_file() || self.is_spared(archive) {
+    fn is_in(&self, file: &Path, id: &BlobId, layout: CopyLayout) -> Result<bool, PlacementError> {
+        if !file.is_file() || self.is_spared(file) {
             return Ok(false);
         }
-        let mut archive = tar::Archive::new(File::open(archive)?);
-        for entry in archive.entries_with_seek()? {
-            let entry = entry?;
-            let path = entry.path()?;
-            if path.iter().next().is_some_and(|top| self.is_home(Path::new(top))) {
-                return Ok(true);
-            }
-        }
-        Ok(false)
+        let homes: Vec<String> = match layout {
+            CopyLayout::Archive => homes_in(file)?.into_iter().map(|(home, _)| home).collect(),
+            CopyLayout::Chunks => match CopyIndex::read(&self.blobs, id) {
+                // It keeps no chunks.
+                Err(PlacementError::Damaged) => Vec::new(),
+                index => index?.homes.into_keys().collect(),
+            },
+        };
+        Ok(homes.iter().any(|home| self.is_home(Path::new(home))))
     }
 
-    /// Removes the homes in a server's folder, and the archives with them. Returns whether the `needed` archive has one.
-    fn clear(&self, folder: &Path, needed: Option<&BlobId>) -> io::Result<bool> {
+    /// Removes the homes in a server's folder, and the copies with them. Returns whether the `needed` copy has one.
+    fn clear(&self, folder: &Path, needed: Option<&HomeCopy>) -> Result<bool, PlacementError> {
         self.remove_from(&folder.join("homes"))?;
         let mut is_in_needed = false;
-        for archive in entries(&folder.join("copies"))? {
-            let name = archive.file_name().and_then(|name| name.to_str());
-            let id = name.and_then(|name| name.parse::<BlobId>().ok());
-            if id.is_none() || !self.is_in(&archive)? {
+        for file in copies_in(folder)? {
+            let Some((id, layout)) = copy_in(&file) else {
+                continue;
+            };
+            if !self.is_in(&file, &id, layout)? {
                 continue;
             }
-            if id.as_ref() == needed {
+            if needed.is_some_and(|needed| needed.id == id) {
                 is_in_needed = true;
             } else {
-                fs::remove_file(archive)?;
+                fs::remove_file(file)?;
+                self.blobs.sweep_soon();
             }
         }
         Ok(is_in_needed)
     }
-}
-
-fn entries(folder: &Path) -> io::Result<Vec<PathBuf>> {
-    if !folder.is_dir() {
-        return Ok(Vec::new());
-    }
-    fs::read_dir(folder)?.map(|entry| Ok(entry?.path())).collect()
-}
-
-fn needed_copy(needs: &Needs) -> Option<BlobId> {
-    let files = needs.files.as_ref().filter(|_| needs.is_carried())?;
-    Some(files.copy.as_ref()?.id.clone())
 }
 
 impl Shared {
@@ -104,7 +99,11 @@ impl Shared {
         for identity in identities {
             endings.push(format!("-{}", Owner::Identity(identity).digest()));
         }
-        let unwanted = Unwanted { endings, spared_from };
+        let unwanted = Unwanted {
+            endings,
+            spared_from,
+            blobs: self.blobs.clone(),
+        };
         let registry = self.registry.view();
         let servers: Vec<Needs> = registry
             .entries()
@@ -115,9 +114,10 @@ impl Shared {
             let server = servers.iter().find(|needs| folder.ends_with(&needs.folder));
             let name = server.map(|needs| needs.name.clone());
             let local = name.as_ref().map(|name| self.local(name)).unwrap_or_default();
-            let _folders = local.folders.lock().await;
+            let _folders = local.folders.write().await;
             let needs = name.as_ref().and_then(|name| self.needs(name));
-            let (clearing, needed) = (unwanted.clone(), needs.as_ref().and_then(needed_copy));
+            let clearing = unwanted.clone();
+            let needed = needs.as_ref().and_then(Needs::needed_copy).cloned();
             let is_in_needed = in_background(move || clearing.clear(&folder, needed.as_ref())).await?;
             if let Some(needs) = needs.filter(|_| is_in_needed) {
                 is_done = false;
@@ -127,7 +127,7 @@ impl Shared {
         // Last, because homes move there.
         let set_aside = move || {
             let folders = entries(&root.join(SET_ASIDE))?;
-            folders.iter().try_for_each(|homes| unwanted.remove_from(homes))
+            Ok(folders.iter().try_for_each(|homes| unwanted.remove_from(homes))?)
         };
         in_background(set_aside).await?;
         Ok(is_done)
@@ -141,6 +141,7 @@ impl Shared {
         };
         let mut after = before.clone();
         after.copy = None;
+        after.revertible = None;
         self.write_files(&needs.key(), Some(before), &after, None).await
     }
 }

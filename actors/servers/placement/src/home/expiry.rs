@@ -39,7 +39,8 @@ pub(crate) async fn delete_expired(shared: &Shared) -> Result<(), PlacementError
         // This node may have missed a restore.
         registry.linearized_view(Deadline::within(WRITE_WITHIN)).await?;
         if !registry.keeps_folder(name) {
-            in_background(move || std::fs::remove_dir_all(folder)).await?;
+            in_background(move || Ok(std::fs::remove_dir_all(folder)?)).await?;
+            shared.blobs.sweep_soon();
         }
     }
     if shared.cluster.leads() {

@@ -1,10 +1,11 @@
-//! Where a node keeps a server's homes and their archives. All of this blocks.
+//! Where a node keeps a server's homes and their copies. All of this blocks.
 //!
-//! `servers/NAME/homes/` is what the server uses, and `servers/NAME/copies/` has archives, named by their IDs. Homes that no longer
-//! count, and that no other node went on from, are moved to `servers/.set-aside/NAME.TIME`.
+//! `servers/NAME/homes/` is what the server uses. `servers/NAME/copies/` has an empty file `ID.index` for each copy whose blobs stay on
+//! this node, and the archives of release 0.4, named by their IDs. Homes that no longer count, and that no other node went on from, are
+//! moved to `servers/.set-aside/NAME.TIME`.
 
 use std::fs::{self, File};
-use std::io;
+use std::io::{self, ErrorKind};
 use std::path::{Path, PathBuf};
 use std::time::{Duration, SystemTime};
 
@@ -12,13 +13,17 @@ use tempfile::{NamedTempFile, TempDir};
 use troupe_protocol::server::ServerName;
 use troupe_protocol::time::Timestamp;
 use troupe_store::BlobId;
+use troupe_store::files::sync_folder;
 
-use super::archive::{self, Listing};
+use super::archive::Listing;
 use crate::error::PlacementError;
+use crate::record::{CopyLayout, HomeCopy};
 use crate::shared::{Shared, now};
 
 pub(super) const SET_ASIDE: &str = ".set-aside";
-/// How long an archive stays that the record does not name: another node may be reading it, or its record may be on its way.
+const COPIES: &str = "copies";
+const INDEX_ENDING: &str = ".index";
+/// How long a copy stays that the record does not name: another node may be reading it, or its record may be on its way.
 const UNUSED_COPY_KEPT: Duration = Duration::from_secs(30);
 
 /// The folder of one server on this node.
@@ -54,37 +59,48 @@ impl Folders {
         homes.any(|home| home.file_name().to_string_lossy().starts_with(&start))
     }
 
-    pub(super) fn copies(&self) -> PathBuf {
-        self.folder.join("copies")
+    /// The names of the homes.
+    pub(super) fn home_names(&self) -> io::Result<Vec<String>> {
+        let mut names = Vec::new();
+        for home in entries(&self.homes())? {
+            let name = home.file_name().unwrap_or_default();
+            names.push(name.to_string_lossy().into_owned());
+        }
+        Ok(names)
     }
 
-    pub fn copy(&self, id: &BlobId) -> PathBuf {
+    pub(super) fn copies(&self) -> PathBuf {
+        self.folder.join(COPIES)
+    }
+
+    pub(super) fn archive(&self, id: &BlobId) -> PathBuf {
         self.copies().join(id.as_str())
     }
 
-    /// Packs the homes as listed; returns the ID and size of the archive. It is not on the disk for certain yet.
-    pub(super) fn pack(&self, listing: &Listing) -> io::Result<(BlobId, u64)> {
-        let file = unfinished_in(&self.copies())?;
-        let id = listing.pack(file.as_file())?;
-        let file = file.persist(self.copy(&id))?;
-        Ok((id, file.metadata()?.len()))
+    /// Lets the blobs of a copy stay, also through a power cut.
+    pub(super) fn keep_index(&self, id: &BlobId) -> Result<(), PlacementError> {
+        if !self.copies().exists() {
+            fs::create_dir_all(self.copies())?;
+            for folder in self.folder.ancestors().take(2) {
+                sync_folder(folder)?;
+            }
+        }
+        let file = self.copies().join(format!("{id}{INDEX_ENDING}"));
+        File::create(file)?.set_modified(SystemTime::now())?;
+        Ok(sync_folder(&self.copies())?)
     }
 
-    /// A new folder with the content of an archive, or an empty one.
-    pub(super) fn unpack(&self, copy: Option<&BlobId>) -> io::Result<TempDir> {
+    /// An empty folder on the disk of the homes.
+    pub(super) fn temporary(&self) -> io::Result<TempDir> {
         fs::create_dir_all(self.copies())?;
-        let folder = tempfile::tempdir_in(self.copies())?;
-        if let Some(id) = copy {
-            archive::unpack(&self.copy(id), folder.path())?;
-        }
-        Ok(folder)
+        tempfile::tempdir_in(self.copies())
     }
 
     /// Makes a folder the homes. [`discard_homes`](Self::discard_homes) comes first.
     pub(super) fn adopt(&self, folder: TempDir) -> io::Result<()> {
         fs::rename(folder.path(), self.homes())?;
         let _ = folder.keep(); // it is gone
-        troupe_store::files::sync_folder(&self.folder).map_err(io::Error::other)
+        sync_folder(&self.folder).map_err(io::Error::other)
     }
 
     /// Deletes the homes if they have no files or one of these archives has their content, and otherwise sets them aside. Returns that
@@ -99,33 +115,79 @@ impl Folders {
         };
         if Listing::of(&homes, u64::MAX).is_ok_and(is_superseded) {
             // In one step, so that no half of them is ever taken for the homes.
-            fs::rename(&homes, self.unpack(None)?.path().join("deleted"))?;
+            fs::rename(&homes, self.temporary()?.path().join("deleted"))?;
             return Ok(None);
         }
+        Ok(Some(self.set_aside(&homes)?.1))
+    }
+
+    /// Moves a folder with homes to where nothing deletes it. Returns its path, and the same within the data folder.
+    pub(super) fn set_aside(&self, homes: &Path) -> io::Result<(PathBuf, String)> {
         let name = format!("{}.{}", self.server, now().unix_ms());
         let folder = self.folder.with_file_name(SET_ASIDE);
         fs::create_dir_all(&folder)?;
-        fs::rename(&homes, folder.join(&name))?;
-        Ok(Some(format!("servers/{SET_ASIDE}/{name}")))
+        fs::rename(homes, folder.join(&name))?;
+        Ok((folder.join(&name), format!("servers/{SET_ASIDE}/{name}")))
     }
 
-    /// The archives that are no longer needed, and what unfinished work has left.
-    pub(super) fn copies_except(&self, needed: Option<&BlobId>) -> Vec<PathBuf> {
-        let entries = fs::read_dir(self.copies()).into_iter().flatten().flatten();
-        let unneeded = entries.filter(|entry| needed.is_none_or(|id| entry.file_name() != id.as_str()));
-        unneeded.map(|entry| entry.path()).collect()
+    /// The files of the copies that are no longer needed, and what unfinished work has left.
+    pub(super) fn copies_except(&self, needed: Option<&HomeCopy>) -> Vec<PathBuf> {
+        let needed = needed.map(|copy| (copy.id.clone(), copy.layout));
+        let mut files = entries(&self.copies()).unwrap_or_default();
+        files.retain(|file| needed.is_none() || copy_in(file) != needed);
+        files
     }
 
-    /// Removes those of them that are old enough.
-    pub(super) fn remove_copies_except(&self, needed: Option<&BlobId>) {
+    /// Removes those of them that are old enough. Returns whether there were any.
+    pub(super) fn remove_copies_except(&self, needed: Option<&HomeCopy>) -> bool {
+        let mut has_removed = false;
         for path in self.copies_except(needed) {
             let written = fs::symlink_metadata(&path).and_then(|metadata| metadata.modified());
             if written.is_ok_and(|written| written.elapsed().is_ok_and(|age| age > UNUSED_COPY_KEPT)) {
                 // The next round tries again.
-                let _ = fs::remove_file(&path).or_else(|_| fs::remove_dir_all(&path));
+                let removed = fs::remove_file(&path).or_else(|_| fs::remove_dir_all(&path));
+                has_removed |= removed.is_ok();
+            }
+        }
+        has_removed
+    }
+}
+
+/// The paths in a folder, which need not exist.
+pub(super) fn entries(folder: &Path) -> io::Result<Vec<PathBuf>> {
+    match fs::read_dir(folder) {
+        Err(error) if matches!(error.kind(), ErrorKind::NotFound | ErrorKind::NotADirectory) => {
+            Ok(Vec::new())
+        }
+        entries => entries?.map(|entry| Ok(entry?.path())).collect(),
+    }
+}
+
+/// The files of the copies in a server's folder.
+pub(super) fn copies_in(folder: &Path) -> io::Result<Vec<PathBuf>> {
+    entries(&folder.join(COPIES))
+}
+
+/// The copy that such a file stands for.
+pub(super) fn copy_in(file: &Path) -> Option<(BlobId, CopyLayout)> {
+    let name = file.file_name()?.to_str()?;
+    match name.strip_suffix(INDEX_ENDING) {
+        Some(id) => Some((id.parse().ok()?, CopyLayout::Chunks)),
+        None => Some((name.parse().ok()?, CopyLayout::Archive)),
+    }
+}
+
+/// The indexes that the folders of all servers name.
+pub(super) fn indexes_in(root: &Path) -> io::Result<Vec<BlobId>> {
+    let mut indexes = Vec::new();
+    for folder in entries(root)? {
+        for file in copies_in(&folder)? {
+            if let Some((id, CopyLayout::Chunks)) = copy_in(&file) {
+                indexes.push(id);
             }
         }
     }
+    Ok(indexes)
 }
 
 /// A file that is removed unless it is given a name.
@@ -134,13 +196,18 @@ pub(super) fn unfinished_in(folder: &Path) -> io::Result<NamedTempFile> {
     NamedTempFile::new_in(folder)
 }
 
+/// Counts a file as new.
+pub(super) fn renew(file: &Path) -> io::Result<()> {
+    File::open(file)?.set_modified(SystemTime::now())
+}
+
 /// Gives a file a second name, and counts it as new.
 pub(super) fn link(file: &Path, name: &Path) -> io::Result<()> {
-    File::open(file)?.set_modified(SystemTime::now())?;
+    renew(file)?;
     fs::create_dir_all(name.parent().unwrap_or(name))?;
     match fs::hard_link(file, name) {
         // The name of an archive says its content.
-        Err(error) if error.kind() == io::ErrorKind::AlreadyExists => Ok(()),
+        Err(error) if error.kind() == ErrorKind::AlreadyExists => Ok(()),
         linked => linked,
     }
 }

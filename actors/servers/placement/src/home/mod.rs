@@ -1,30 +1,44 @@
 //! The private home folders of a sandboxed server, which belong to the cluster.
 //!
-//! The holder packs them into one archive whenever they have changed, between two calls, and the second node fetches that. The time
-//! between two copies grows with their size. A node that takes the server over gets a last archive from the holder, or else goes on
-//! from the latest copy, with a warning.
+//! Each home is copied by itself, as a tar archive that is cut into chunks. The holder reads what has changed while the server runs,
+//! and pauses the home's processes only for what has changed since then. The second node fetches the chunks that it lacks. A copy made
+//! during a call can hold a half-written file, so the last one made between calls stays, too. A node that takes the server over gets a
+//! last copy from the holder, or else goes on from the newest one, with a warning.
 //!
 //! # Layout
-//! - `archive`: a folder as one file; `folders`: where a node keeps folders and archives
-//! - `acquire`: how a node becomes the holder; `copy`: what the holder does; `transfer`: archives between nodes
+//! - `archive`: a folder as a tar archive; `chunks`: that archive in chunks; `index`: the list of all homes in a copy
+//! - `folders`: where a node keeps homes, and names the copies that it needs; `state`: what the holder remembers
+//! - `capture`: one home at one moment; `copy`: the regular copies; `handover`: a copy for a move or a backup, and what is removed then
+//! - `transfer`: a copy between nodes; `whole_archives`: the same with nodes of release 0.4
+//! - `acquire`: how a node becomes the holder; `revert`: back to the copy between calls
 //! - `backup`: homes in backups; `expiry`: the end of what removals have set aside; `erase`: the homes of an erased user
 
 mod acquire;
 mod archive;
 mod backup;
+mod capture;
+mod chunks;
 mod copy;
 mod erase;
 pub(crate) mod expiry;
 mod folders;
+mod handover;
+mod index;
+mod revert;
+mod state;
 mod transfer;
+mod whole_archives;
 
 use std::io;
 
 pub use backup::{SavedHome, SavedHomes};
+pub(crate) use state::CopyState;
+
+use crate::error::PlacementError;
 
 /// Runs work on files outside the async threads.
 async fn in_background<T: Send + 'static>(
-    work: impl FnOnce() -> io::Result<T> + Send + 'static,
-) -> io::Result<T> {
-    tokio::task::spawn_blocking(work).await?
+    work: impl FnOnce() -> Result<T, PlacementError> + Send + 'static,
+) -> Result<T, PlacementError> {
+    tokio::task::spawn_blocking(work).await.map_err(io::Error::from)?
 }

@@ -1,100 +1,210 @@
-//! Archives between nodes. They travel in pieces, as the snapshots of the log do.
+//! A copy as a whole: how a node stores, fetches and reads it, and which blobs its copies need.
 
-use std::io::SeekFrom;
+use std::collections::{BTreeSet, HashSet};
+use std::fs::File;
+use std::io::{self, BufWriter, Read, Write};
 use std::path::Path;
 
-use futures::StreamExt;
-use tokio::io::{AsyncReadExt, AsyncSeekExt, AsyncWriteExt};
-use troupe_protocol::id::NodeId;
+use troupe_blobs::{BlobError, BlobOwner, BlobService, Pins};
+use troupe_protocol::cluster::ClusterFormat;
 use troupe_protocol::server::ServerName;
+use troupe_protocol::time::Timestamp;
 use troupe_store::BlobId;
 
-use super::folders::{link, unfinished_in};
-use super::{archive, in_background};
+use super::archive::Digesting;
+use super::folders::{Folders, indexes_in, unfinished_in};
+use super::in_background;
+use super::index::{ArchiveReader, CopyIndex, HomeVersion, read_list};
 use crate::error::PlacementError;
-use crate::record::HomeCopy;
+use crate::record::{CopyLayout, FilesRecord, HomeCopy};
 use crate::shared::Shared;
 
-const PIECE_BYTES: usize = 192 * 1024;
-/// Pieces under way at the same time, so that a distant node is hardly slower than a near one.
-const PIECES_AT_ONCE: usize = 16;
-
 impl Shared {
-    /// A piece of an archive on this node.
-    pub async fn read_piece(
+    /// Whether all members know copies in chunks.
+    pub(super) fn has_chunked_copies(&self) -> bool {
+        self.cluster.membership().format() >= ClusterFormat::V5
+    }
+
+    /// Makes a copy of versions that are on this node, in the layout that all members know.
+    pub(super) async fn store_copy(
         &self,
-        server: &ServerName,
-        id: &BlobId,
-        offset: u64,
-    ) -> Result<Vec<u8>, PlacementError> {
-        let mut file = tokio::fs::File::open(self.folders(server)?.copy(id)).await?;
-        file.seek(SeekFrom::Start(offset)).await?;
-        let mut piece = Vec::with_capacity(PIECE_BYTES);
-        file.take(PIECE_BYTES as u64).read_to_end(&mut piece).await?;
-        Ok(piece)
+        name: &ServerName,
+        index: &CopyIndex,
+        taken_at: Timestamp,
+    ) -> Result<HomeCopy, PlacementError> {
+        let folders = self.folders(name)?;
+        let blobs = self.blobs.clone();
+        let index = index.clone();
+        let mut copy = HomeCopy {
+            id: BlobId::of(&[]),
+            bytes: index.bytes(),
+            taken_at,
+            nodes: vec![self.own],
+            layout: CopyLayout::Chunks,
+            is_outdated: false,
+        };
+        if !self.has_chunked_copies() {
+            return in_background(move || write_archive(&blobs, &index, &folders.copies(), &copy)).await;
+        }
+        in_background(move || {
+            let mut batch = blobs.batch();
+            copy.id = index.write(&mut batch)?;
+            let _pins = batch.finish()?;
+            folders.keep_index(&copy.id)?;
+            Ok(copy)
+        })
+        .await
     }
 
     /// Gets a copy to this node.
     pub async fn fetch(&self, server: &ServerName, copy: &HomeCopy) -> Result<(), PlacementError> {
-        self.fetch_into(server, copy, &self.folders(server)?.copies())
-            .await
+        self.fetch_pinned(server, copy).await.map(drop)
     }
 
-    /// Gets a copy into a folder, named by its ID, from any node that has it.
-    pub(super) async fn fetch_into(
+    /// The same. Its chunks stay as long as the result.
+    pub(super) async fn fetch_pinned(
         &self,
         server: &ServerName,
         copy: &HomeCopy,
-        folder: &Path,
-    ) -> Result<(), PlacementError> {
-        let (own, to) = (
-            self.folders(server)?.copy(&copy.id),
-            folder.join(copy.id.as_str()),
-        );
-        let (id, name) = (copy.id.clone(), to.clone());
-        // A power cut may have damaged this node's own.
-        let is_linked = in_background(move || Ok(archive::id_of(&own)? == id && link(&own, &name).is_ok()));
-        if is_linked.await.unwrap_or(false) {
-            return Ok(());
+    ) -> Result<Pins, PlacementError> {
+        if copy.layout == CopyLayout::Archive {
+            self.fetch_archive(server, copy).await?;
+            return Ok(Pins::default());
         }
         let membership = self.cluster.membership();
-        let mut error = PlacementError::FilesAway {
-            server: server.clone(),
-            node: self.names_of(&copy.nodes),
-        };
-        for node in copy.nodes.iter().copied() {
-            if node != self.own && membership.is_alive(node) {
-                match self.fetch_from(node, server, copy, &to).await {
-                    Ok(()) => return Ok(()),
-                    Err(failure) => error = failure,
-                }
+        let mut nodes = copy.nodes.clone();
+        nodes.retain(|node| *node != self.own && membership.is_alive(*node));
+        let mut pins = self
+            .blobs
+            .fetch_all(std::slice::from_ref(&copy.id), &nodes)
+            .await?;
+        let lists = Vec::from_iter(self.read_index(copy).await?.lists());
+        pins.merge(self.blobs.fetch_all(&lists, &nodes).await?);
+        let blobs = self.blobs.clone();
+        let reading = in_background(move || {
+            let mut chunks = BTreeSet::new();
+            for list in &lists {
+                chunks.extend(read_list(&blobs, list)?);
             }
-        }
-        Err(error)
+            Ok(Vec::from_iter(chunks))
+        });
+        let chunks = reading.await?;
+        pins.merge(self.blobs.fetch_all(&chunks, &nodes).await?);
+        let folders = self.folders(server)?;
+        let id = copy.id.clone();
+        in_background(move || folders.keep_index(&id)).await?;
+        Ok(pins)
     }
 
-    async fn fetch_from(
+    pub(super) async fn read_index(&self, copy: &HomeCopy) -> Result<CopyIndex, PlacementError> {
+        let blobs = self.blobs.clone();
+        let id = copy.id.clone();
+        in_background(move || CopyIndex::read(&blobs, &id)).await
+    }
+
+    /// On the holder: the index of the copy in the record, unless this node has lost a part of it.
+    pub(super) async fn recorded_index(
         &self,
-        node: NodeId,
-        server: &ServerName,
-        copy: &HomeCopy,
-        to: &Path,
-    ) -> Result<(), PlacementError> {
-        let (file, unfinished) = unfinished_in(to.parent().unwrap_or(to))?.into_parts();
-        let mut file = tokio::fs::File::from_std(file);
-        let offsets = futures::stream::iter((0..copy.bytes).step_by(PIECE_BYTES));
-        let pieces = offsets.map(|offset| self.piece_of(node, server, &copy.id, offset));
-        let mut pieces = pieces.buffered(PIECES_AT_ONCE);
-        while let Some(piece) = pieces.next().await {
-            file.write_all(&piece?).await?;
+        files: &FilesRecord,
+    ) -> Result<Option<CopyIndex>, PlacementError> {
+        let Some(copy) = files
+            .copy
+            .as_ref()
+            .filter(|copy| copy.layout == CopyLayout::Chunks)
+        else {
+            return Ok(None);
+        };
+        let blobs = self.blobs.clone();
+        let id = copy.id.clone();
+        let reading = in_background(move || {
+            let index = CopyIndex::read(&blobs, &id)?;
+            for list in index.lists() {
+                if !read_list(&blobs, &list)?.iter().all(|chunk| blobs.has(chunk)) {
+                    return Err(PlacementError::Damaged);
+                }
+            }
+            Ok(index)
+        });
+        let mut index = match reading.await {
+            Err(PlacementError::Damaged) => return Ok(None),
+            index => index?,
+        };
+        for versions in index.homes.values_mut() {
+            match &files.revertible {
+                Some(revertible) if revertible.copy == copy.id => {
+                    versions.before_failover = versions.safer().cloned();
+                }
+                Some(_) => {}
+                None => versions.before_failover = None,
+            }
         }
-        file.flush().await?;
-        file.sync_all().await?;
-        let path = unfinished.to_path_buf();
-        if in_background(move || archive::id_of(&path)).await? != copy.id {
-            return Err(PlacementError::Damaged);
+        Ok(Some(index))
+    }
+}
+
+/// The archive of a copy that is on this node. Blocks.
+pub(super) fn open_archive(
+    blobs: &BlobService,
+    folders: &Folders,
+    copy: &HomeCopy,
+) -> Result<Box<dyn Read>, PlacementError> {
+    if copy.layout == CopyLayout::Archive {
+        return Ok(Box::new(File::open(folders.archive(&copy.id))?));
+    }
+    let newest: Vec<HomeVersion> = CopyIndex::read(blobs, &copy.id)?.newest().cloned().collect();
+    Ok(Box::new(ArchiveReader::of(blobs, &newest)?))
+}
+
+/// Writes the newest versions as one archive, named by its ID, and returns `copy` in that layout. Blocks.
+pub(super) fn write_archive(
+    blobs: &BlobService,
+    index: &CopyIndex,
+    folder: &Path,
+    copy: &HomeCopy,
+) -> Result<HomeCopy, PlacementError> {
+    blobs.check_space(index.bytes())?;
+    let newest: Vec<HomeVersion> = index.newest().cloned().collect();
+    let file = unfinished_in(folder)?;
+    let mut written = Digesting::new(BufWriter::new(file.as_file()));
+    let bytes = io::copy(&mut ArchiveReader::of(blobs, &newest)?, &mut written)?;
+    written.flush()?;
+    let id = written.id()?;
+    file.persist(folder.join(id.as_str())).map_err(io::Error::from)?;
+    Ok(HomeCopy {
+        id,
+        bytes,
+        layout: CopyLayout::Archive,
+        ..copy.clone()
+    })
+}
+
+impl BlobOwner for Shared {
+    /// The blobs of all copies that a folder on this node names, also of removed servers, and of the versions that wait for one.
+    fn needed(&self) -> Result<HashSet<BlobId>, BlobError> {
+        let mut needed = HashSet::new();
+        let Some(root) = self.upstreams.folder_named("") else {
+            return Ok(needed);
+        };
+        let mut lists = BTreeSet::new();
+        for local in self.local_servers() {
+            lists.extend(local.copy_state.lock().lists());
         }
-        unfinished.persist(to).map_err(|failure| failure.error)?;
-        Ok(troupe_store::files::sync_folder(to.parent().unwrap_or(to))?)
+        for id in indexes_in(&root)? {
+            lists.extend(unless_damaged(CopyIndex::read(&self.blobs, &id))?.lists());
+            needed.insert(id);
+        }
+        for list in lists {
+            needed.extend(unless_damaged(read_list(&self.blobs, &list))?);
+            needed.insert(list);
+        }
+        Ok(needed)
+    }
+}
+
+/// Nothing can be read through a damaged index or list, so it needs no blobs.
+fn unless_damaged<T: Default>(read: Result<T, PlacementError>) -> Result<T, BlobError> {
+    match read {
+        Err(PlacementError::Blob(error)) => Err(error),
+        read => Ok(read.unwrap_or_default()),
     }
 }

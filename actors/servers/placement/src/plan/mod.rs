@@ -140,7 +140,7 @@ impl Plan<'_> {
 
     fn first_node(&self) -> Option<(NodeId, &'static str)> {
         let (needs, membership) = (self.needs, self.membership);
-        if let Some(node) = needs.bound_by_writes_to() {
+        if let Some(node) = needs.bound_to() {
             return Some((node, "its files are there"));
         }
         if let Some(files) = needs.files.as_ref().filter(|_| needs.is_carried()) {

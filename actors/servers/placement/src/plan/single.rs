@@ -11,9 +11,12 @@ impl Plan<'_> {
             let reason = "it is no longer stateless".to_owned();
             placement.relocate(vec![placement.nodes[0]], reason, self.now);
         }
-        self.return_to_written_files(placement);
+        self.return_to_files(placement);
         let node = placement.nodes[0];
-        let binding = self.needs.binding();
+        let mut binding = self.needs.binding();
+        if self.needs.yields_to_on() && !self.is_allowed(node) && self.needs.on.is_some() {
+            binding = None;
+        }
         if binding.is_some() || !self.is_allowed(placement.home) {
             placement.home = node;
         }
@@ -33,14 +36,15 @@ impl Plan<'_> {
         }
     }
 
-    /// The evidence of a write may arrive after a move has begun, and a server may have moved while it had a sandbox.
-    fn return_to_written_files(&self, placement: &mut Placement) {
+    /// The evidence of a write may arrive after a move has begun, a server may have moved while it had a sandbox, and a changed
+    /// command may name a path of another node.
+    fn return_to_files(&self, placement: &mut Placement) {
         let node = placement.nodes[0];
-        if let Some(written_on) = self.needs.bound_by_writes_to()
-            && written_on != node
+        if let Some(with_files) = self.needs.bound_to()
+            && with_files != node
             && placement.forced_to != Some(node)
         {
-            placement.relocate(vec![written_on], "its files are there".to_owned(), self.now);
+            placement.relocate(vec![with_files], "its files are there".to_owned(), self.now);
         }
     }
 

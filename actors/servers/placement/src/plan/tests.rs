@@ -36,6 +36,7 @@ impl World {
             stays_with_files: true,
             files: None,
             written_on: None,
+            data_path: Default::default(),
         };
         let mut world = Self {
             needs,
@@ -120,6 +121,8 @@ fn copy_on(nodes: &[u8]) -> Option<HomeCopy> {
         bytes: 0,
         taken_at: Timestamp::from_unix_ms(0),
         nodes: nodes.iter().copied().map(id).collect(),
+        layout: Default::default(),
+        is_outdated: false,
     })
 }
 
@@ -162,6 +165,24 @@ fn written_files_bind_only_new_servers_that_are_not_stateless() {
             assert_eq!(world.stays().is_some(), node == 1);
         }
     }
+}
+
+#[test]
+fn a_named_path_binds_a_server_to_its_node_until_on_names_another() {
+    let mut world = World::new(3);
+    world.needs.data_path.named_by = Some("argument --db".to_owned());
+    world.needs.data_path.node = Some(id(3));
+    assert_eq!(world.settle(), [id(3)]);
+    world.set(3, MemberState::Down);
+    assert_eq!(world.settle(), [id(3)]);
+    assert!(world.stays().is_some());
+
+    world.needs.data_path.node = None;
+    world.needs.on = Some("node-2".to_owned());
+    assert_eq!(world.settle(), [id(2)]);
+    world.needs.on = None;
+    world.set(2, MemberState::Down);
+    assert_eq!(world.settle(), [id(2)]);
 }
 
 #[test]

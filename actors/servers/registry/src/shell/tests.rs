@@ -95,6 +95,7 @@ impl Bed {
             Arc::clone(&sealer) as _,
             Capacity::DEFAULT,
             Arc::new(|| ClusterFormat::CURRENT),
+            troupe_protocol::id::NodeId::from_ulid(1_u128.into()),
         )
         .unwrap();
         let root = testkit::start(&system, vec![spec]).await.unwrap();
@@ -416,6 +417,7 @@ impl TwoNodes {
                 Arc::clone(&sealer) as _,
                 Capacity::DEFAULT,
                 Arc::new(|| ClusterFormat::CURRENT),
+                troupe_protocol::id::NodeId::from_ulid(1_u128.into()),
             )
             .unwrap();
             let root = testkit::start(&system, vec![spec]).await.unwrap();

@@ -215,8 +215,8 @@ async fn blobs_are_kept_once_and_checked_when_read() {
         Some(content),
         "the damaged file is replaced"
     );
-    store.blobs().remove(&id).await.unwrap();
-    store.blobs().remove(&id).await.unwrap();
+    store.blobs().remove(&id).unwrap();
+    store.blobs().remove(&id).unwrap();
     assert!(!store.blobs().contains(&id).await);
 }
 

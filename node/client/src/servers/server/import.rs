@@ -20,7 +20,7 @@ use troupe_protocol::{
 };
 use url::Url;
 
-use super::{local_files, note_sharing, read_input, start};
+use super::{local_files, note_consequences, read_input, start};
 use crate::client::Client;
 use crate::error::CliError;
 use crate::output::Output;
@@ -109,7 +109,7 @@ pub async fn run(client: &Client, args: &ImportArgs, output: Output) -> Result<E
         start::note_not_online(client, started, Duration::from_millis(args.wait_ms), output).await;
     }
     if !args.dry_run {
-        note_sharing(client, &names, output).await;
+        note_consequences(client, &names, output).await;
     }
     crate::access::note_closed(client, names, output).await;
     Ok(if has_failed {

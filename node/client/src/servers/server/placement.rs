@@ -1,8 +1,10 @@
-//! The nodes of a server that is a process: the options, `troupe server move`, and the lines of `troupe server show`.
+//! The nodes of a server that is a process: the options, `troupe server move` and `revert-files`, and the lines of
+//! `troupe server show`.
 
 use std::{process::ExitCode, time::Duration};
 
 use clap::Args;
+use serde_json::{Value, json};
 use troupe_protocol::server::{McpGeneration, Operation, ServerMove, ServerPlacement};
 use troupe_protocol::text::escaped;
 
@@ -10,9 +12,12 @@ use super::headings;
 use crate::client::Client;
 use crate::error::CliError;
 use crate::output::{Output, ago};
+use crate::prompt::{ask_yes, has_terminal};
 
 /// Timeout of a move at the node, and some time for the response.
 const MOVE_WITHIN: Duration = Duration::from_secs(330);
+/// Timeout of work on a server's files at the node, and some time for the response.
+const REVERT_WITHIN: Duration = Duration::from_secs(3_660);
 
 #[derive(Debug, Args)]
 pub struct PlacementArgs {
@@ -49,7 +54,16 @@ pub struct MoveArgs {
     leave_files: bool,
 }
 
-pub async fn run(client: &Client, args: MoveArgs, output: Output) -> Result<ExitCode, CliError> {
+#[derive(Debug, Args)]
+pub struct RevertFilesArgs {
+    /// Name of the server.
+    name: String,
+    /// Skip the confirmation prompt. Required without a terminal.
+    #[arg(long, short)]
+    yes: bool,
+}
+
+pub async fn move_server(client: &Client, args: MoveArgs, output: Output) -> Result<ExitCode, CliError> {
     let name = args.name;
     output.note(&format!("moving {name} to {} …", args.node));
     let request = ServerMove {
@@ -62,6 +76,40 @@ pub async fn run(client: &Client, args: MoveArgs, output: Output) -> Result<Exit
         format!("{name} is on {}", escaped(&placement.nodes.join(", ")))
     })?;
     Ok(ExitCode::SUCCESS)
+}
+
+pub async fn revert_files(
+    client: &Client,
+    args: RevertFilesArgs,
+    output: Output,
+) -> Result<ExitCode, CliError> {
+    let name = args.name;
+    if !args.yes {
+        if !has_terminal() {
+            let reason =
+                "the server will lack its later changes; to confirm that without a terminal, add --yes";
+            return Err(CliError::Usage(reason.to_owned()));
+        }
+        ask_yes(&format!(
+            "Replace the files of {name} with the last copy that was made between calls? The server will lack all later changes."
+        ))?;
+    }
+    let path = ["servers", name.as_str(), "revert-files"];
+    let answer = client.post_within(&path, &json!({}), REVERT_WITHIN).await?;
+    output.show(answer, |_: Value| {
+        format!("{name} has the files of the last copy that was made between calls; the replaced files are set aside")
+    })?;
+    Ok(ExitCode::SUCCESS)
+}
+
+/// Where a server runs, and what happens when that node fails; `None` unless it is a process with a node.
+pub fn note(detail: &Value) -> Option<String> {
+    let placement: ServerPlacement = serde_json::from_value(detail["placement"].clone()).ok()?;
+    Some(format!(
+        "runs on {}. {}",
+        placement.nodes.join(", "),
+        placement.on_failure?
+    ))
 }
 
 /// The labels and values of the lines about a server's nodes.
@@ -78,6 +126,13 @@ pub fn lines(operation: &Operation, placement: Option<&ServerPlacement>) -> Vec<
         lines.extend(placement.moving_to.clone().map(|node| ("  moving to", node)));
         lines.extend(placement.home.clone().map(|node| ("  home", node)));
         lines.extend(second_in_words(placement).map(|text| ("  second node", text)));
+        if let Some(at) = placement.revertible_to {
+            let text = format!(
+                "made between calls {}; see `troupe server revert-files --help`",
+                ago(at)
+            );
+            lines.push(("  earlier copy", text));
+        }
         lines.extend(placement.bound_by.clone().map(|text| ("  bound by", text)));
     }
     lines.extend(operation.on.clone().map(|on| ("only on", on)));

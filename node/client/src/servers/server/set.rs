@@ -263,7 +263,15 @@ pub async fn run(
     if let Some(on) = patch.on.as_deref().filter(|on| !on.is_empty()) {
         note_unmatched(client, on, output).await;
     }
-    show_server(client, &name, "changed", detail, wait, output).await
+    let ended = show_server(client, &name, "changed", detail, wait, output).await;
+    // A changed command may name a path, which binds the server.
+    if patch.command.is_some() || patch.args.is_some() || !patch.env.is_empty() {
+        let detail = client.get(&["servers", &name], &[]).await.unwrap_or_default();
+        if let Some(note) = super::placement::note(&detail) {
+            output.note(&format!("{name}: {note}"));
+        }
+    }
+    ended
 }
 
 /// Warns of a change with which a sandboxed server no longer answers from its private home folder.

@@ -14,6 +14,10 @@ use hyper::rt;
 use parking_lot::Mutex;
 use tokio::time::{Sleep, sleep_until};
 
+/// Added once to a timeout that has ended. After a stall of the process, timers fire before the runtime has polled the sockets, and
+/// closing a connection with an unread request resets it.
+const LAST_READ_WITHIN: Duration = Duration::from_millis(100);
+
 /// The timer of one connection.
 #[derive(Default)]
 pub struct ConnectionTimer {
@@ -26,6 +30,7 @@ type Alarm = Option<Pin<Box<Sleep>>>;
 /// A timeout of the connection; there is only one at a time.
 struct Until {
     deadline: tokio::time::Instant,
+    is_extended: bool,
     alarm: Arc<Mutex<Alarm>>,
 }
 
@@ -37,6 +42,7 @@ impl rt::Timer for ConnectionTimer {
     fn sleep_until(&self, deadline: Instant) -> Pin<Box<dyn rt::Sleep>> {
         Box::pin(Until {
             deadline: deadline.into(),
+            is_extended: false,
             alarm: Arc::clone(&self.alarm),
         })
     }
@@ -52,18 +58,23 @@ impl Future for Until {
     type Output = ();
 
     fn poll(self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<()> {
-        let mut alarm = self.alarm.lock();
-        let alarm = alarm.get_or_insert_with(|| Box::pin(sleep_until(self.deadline)));
-        if alarm.deadline() > self.deadline {
-            alarm.as_mut().reset(self.deadline);
+        let this = self.get_mut();
+        let mut alarm = this.alarm.lock();
+        let alarm = alarm.get_or_insert_with(|| Box::pin(sleep_until(this.deadline)));
+        if alarm.deadline() > this.deadline {
+            alarm.as_mut().reset(this.deadline);
         }
         loop {
             ready!(alarm.as_mut().poll(context));
-            if alarm.deadline() >= self.deadline {
-                return Poll::Ready(());
+            // Otherwise the timer was set for an earlier request.
+            if alarm.deadline() >= this.deadline {
+                if this.is_extended {
+                    return Poll::Ready(());
+                }
+                this.is_extended = true;
+                this.deadline = tokio::time::Instant::now() + LAST_READ_WITHIN;
             }
-            // The timer was set for an earlier request.
-            alarm.as_mut().reset(self.deadline);
+            alarm.as_mut().reset(this.deadline);
         }
     }
 }
@@ -87,5 +98,14 @@ mod tests {
             timer.sleep(wish * second).await;
             assert_eq!(began.elapsed().as_secs(), lasts);
         }
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_timeout_that_ends_during_a_stall_leaves_time_for_a_last_read() {
+        let mut timeout = ConnectionTimer::default().sleep(Duration::from_secs(1));
+        tokio::time::advance(Duration::from_secs(5)).await;
+        let resumed = tokio::time::Instant::now();
+        timeout.as_mut().await;
+        assert_eq!(resumed.elapsed(), LAST_READ_WITHIN);
     }
 }

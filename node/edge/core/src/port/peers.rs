@@ -10,7 +10,7 @@ use axum::{
 use futures::{FutureExt, Stream, StreamExt, stream};
 use http::{HeaderValue, header};
 use hyper::{body::Incoming, server::conn::http1};
-use hyper_util::rt::{TokioIo, TokioTimer};
+use hyper_util::rt::TokioIo;
 use serde_json::json;
 use tokio::{
     io::{AsyncRead, AsyncWrite},
@@ -27,6 +27,7 @@ use troupe_runtime::{Actor, ActorError, ActorPath, ChildSpec, Context, Mailbox};
 use crate::ApiError;
 use crate::peer::FromNode;
 use crate::port::Pages;
+use crate::port::alarm::ConnectionTimer;
 use crate::state::EdgeState;
 
 const MAILBOX_MESSAGES_MAX: u32 = 16;
@@ -141,7 +142,7 @@ pub async fn serve_connection(
         answer(answering.clone(), router.clone(), from, request)
     });
     let connection = http1::Builder::new()
-        .timer(TokioTimer::new())
+        .timer(ConnectionTimer::default())
         .header_read_timeout(HEADER_TIMEOUT)
         .serve_connection(TokioIo::new(stream), service);
     let mut connection = pin!(connection);

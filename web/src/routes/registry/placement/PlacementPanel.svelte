@@ -17,6 +17,7 @@
     "Second node": placement.second,
     "Files last copied": placement.copied_at && ago(placement.copied_at, now()),
     "Bound by": placement.bound_by,
+    Failover: !placement.bound_by && placement.on_failure,
   });
 </script>
 

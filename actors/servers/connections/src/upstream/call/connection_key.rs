@@ -98,6 +98,11 @@ impl Identity {
         }
     }
 
+    /// How the name of its private home ends.
+    pub fn home_owner(&self) -> String {
+        self.digest().unwrap_or_else(|| "shared".to_owned())
+    }
+
     pub fn is_shared(&self) -> bool {
         *self == Self::Everybody
     }

@@ -1,19 +1,69 @@
-//! Finds out whether a process writes to a disk during calls, from `/proc/PID/io`. Linux only; file systems in memory do not count.
+//! Finds out whether a process keeps state on a disk, from `/proc/PID/io`. Linux only; file systems in memory do not count.
 //!
-//! The first calls of a process are checked before they are answered. After that, one check covers all calls since the last one, so
-//! that a busy server pays next to nothing.
+//! Only the time during and shortly after calls of tools that are not read-only is watched. The first calls of a process are checked
+//! before they are answered. After that, one check covers all calls since the last one, so that a busy server pays next to nothing.
+//!
+//! # Layout
+//! - here: when the counters are read; `cause`: whether their rise is state; `bytecode`: the caches that Python has written
+
+mod bytecode;
+mod cause;
 
 use std::fs;
-use std::time::Duration;
+use std::time::{Duration, SystemTime};
 
 use tokio::time::Instant;
+
+use super::process_tree::with_descendants;
+use crate::upstream::transport::stdio::single_process::SingleProcess;
+pub(super) use cause::Cause;
 
 /// Number of calls of a process that are each checked.
 const CALLS_CHECKED_EACH: u32 = 100;
 const CHECK_EVERY: Duration = Duration::from_millis(50);
+/// A server may save after its answer.
+const WATCHED_AFTER_CALL: Duration = Duration::from_secs(5);
 /// How long a list of descendants is used. One that ends meanwhile adds its bytes to those of its parent.
 const TREE_AGE_MAX: Duration = Duration::from_secs(1);
-const TREE_PROCESSES_MAX: usize = 256;
+/// The times of files come from a clock that advances in ticks.
+const FILE_TIMES_LAG: Duration = Duration::from_millis(20);
+
+/// What a process and its descendants have written so far.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+struct Counters {
+    /// The pages that they have changed for a disk. Without a journal, an access time changes one too.
+    disk_bytes: u64,
+    /// What they have passed to `write`, apart from their output to Troupe. Only differences have a meaning.
+    passed_bytes: u64,
+}
+
+impl Counters {
+    fn of(tree: &[u32], output: &SingleProcess) -> Self {
+        let mut counters = Self::default();
+        for process in tree {
+            // A process that has ended has none.
+            let text = fs::read_to_string(format!("/proc/{process}/io")).unwrap_or_default();
+            for (name, value) in text.lines().filter_map(|line| line.split_once(": ")) {
+                match name {
+                    "write_bytes" => counters.disk_bytes += value.parse().unwrap_or(0),
+                    "wchar" => counters.passed_bytes += value.parse().unwrap_or(0),
+                    _ => {}
+                }
+            }
+        }
+        counters.passed_bytes = counters.passed_bytes.wrapping_sub(output.output_bytes());
+        counters
+    }
+}
+
+/// A moment before which nothing has to be explained.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct Baseline {
+    process: u32,
+    counters: Counters,
+    /// Files that were changed later belong to the writes since then.
+    files_after: SystemTime,
+}
 
 /// The writes of one connection's process.
 #[derive(Debug, Default)]
@@ -21,15 +71,18 @@ pub(super) struct DiskWrites {
     /// The process and its descendants, and when they were listed.
     tree: Vec<u32>,
     listed_at: Option<Instant>,
-    /// What they had written before the calls that are not checked yet.
-    bytes_before: Option<u64>,
+    /// Present while writes are watched.
+    baseline: Option<Baseline>,
+    /// The latest time of a file that has explained a write already.
+    explained_until: Option<SystemTime>,
     calls_running: u32,
+    call_ended_at: Option<Instant>,
     checks: u32,
     checked_at: Option<Instant>,
 }
 
 impl DiskWrites {
-    pub fn call_begins(&mut self, process: u32) {
+    pub fn call_begins(&mut self, process: u32, output: &SingleProcess) {
         if self.tree.first() != Some(&process) {
             *self = Self {
                 tree: vec![process],
@@ -37,65 +90,56 @@ impl DiskWrites {
             };
         }
         self.calls_running += 1;
-        if self.bytes_before.is_none() {
-            self.bytes_before = Some(self.bytes_written());
+        if self.baseline.is_none() {
+            self.baseline = Some(self.read(process, output));
         }
     }
 
     /// Returns whether the process has written, if a check is due.
-    pub fn call_ends(&mut self) -> bool {
+    pub fn call_ends(&mut self, output: &SingleProcess) -> bool {
         self.calls_running = self.calls_running.saturating_sub(1);
+        self.call_ended_at = Some(Instant::now());
         let is_recent = self.checked_at.is_some_and(|at| at.elapsed() < CHECK_EVERY);
-        (self.checks < CALLS_CHECKED_EACH || !is_recent) && self.check()
+        (self.checks < CALLS_CHECKED_EACH || !is_recent) && self.check(output).is_some()
     }
 
-    /// Whether the process has written during the calls since the last check.
-    pub fn check(&mut self) -> bool {
-        let Some(before) = self.bytes_before else {
-            return false;
-        };
-        let now = self.bytes_written();
+    /// The moment since which the process has written, if it has. That stays so until [`explained`](Self::explained), because the
+    /// report of a write may fail.
+    pub fn check(&mut self, output: &SingleProcess) -> Option<Baseline> {
+        let before = self.baseline?;
+        let now = self.read(before.process, output);
         self.checks = self.checks.saturating_add(1);
         self.checked_at = Some(Instant::now());
-        // The evidence stays until it is no longer asked for, because its report may fail.
-        if now <= before {
-            self.bytes_before = (self.calls_running > 0).then_some(now);
+        if now.counters.disk_bytes > before.counters.disk_bytes {
+            return Some(before);
         }
-        now > before
+        if self.calls_running == 0 {
+            let may_save = self
+                .call_ended_at
+                .is_some_and(|at| at.elapsed() < WATCHED_AFTER_CALL);
+            self.baseline = may_save.then_some(now);
+        }
+        None
     }
 
-    fn bytes_written(&mut self) -> u64 {
+    /// Only writes after this moment count from now on.
+    pub fn explained(&mut self, until: Baseline) {
+        if self.tree.first() == Some(&until.process) {
+            self.explained_until = Some(until.files_after);
+            self.baseline = Some(until);
+        }
+    }
+
+    fn read(&mut self, process: u32, output: &SingleProcess) -> Baseline {
         if self.listed_at.is_none_or(|at| at.elapsed() > TREE_AGE_MAX) {
-            self.tree.truncate(1);
-            let mut next = 0;
-            while next < self.tree.len() && self.tree.len() < TREE_PROCESSES_MAX {
-                self.tree.extend(children_of(self.tree[next]));
-                next += 1;
-            }
+            self.tree = with_descendants(process);
             self.listed_at = Some(Instant::now());
         }
-        self.tree.iter().filter_map(|process| written_by(*process)).sum()
+        let lagging = SystemTime::now() - FILE_TIMES_LAG;
+        Baseline {
+            process,
+            counters: Counters::of(&self.tree, output),
+            files_after: lagging.max(self.explained_until.unwrap_or(lagging)),
+        }
     }
-}
-
-fn written_by(process: u32) -> Option<u64> {
-    let counters = fs::read_to_string(format!("/proc/{process}/io")).ok()?;
-    let bytes = counters
-        .lines()
-        .find_map(|line| line.strip_prefix("write_bytes: "));
-    bytes?.parse().ok()
-}
-
-fn children_of(process: u32) -> Vec<u32> {
-    let mut children = Vec::new();
-    let threads = fs::read_dir(format!("/proc/{process}/task"));
-    for thread in threads.into_iter().flatten().flatten() {
-        let listed = fs::read_to_string(thread.path().join("children")).unwrap_or_default();
-        children.extend(
-            listed
-                .split_whitespace()
-                .filter_map(|child| child.parse::<u32>().ok()),
-        );
-    }
-    children
 }

@@ -19,6 +19,7 @@ use parking_lot::Mutex;
 use serde_json::value::RawValue;
 use tokio::time::Instant;
 use troupe_outbound::UpstreamError;
+use troupe_protocol::access::{ToolAnnotation, ToolAnnotations};
 use troupe_protocol::error::Code;
 use troupe_protocol::jsonrpc::edit::{self, ObjectEdits};
 use troupe_protocol::jsonrpc::{self, ErrorObject, RawReply, string_of};
@@ -96,12 +97,15 @@ pub(in crate::upstream) struct Lists {
     left_out: ArcSwapOption<HashMap<String, String>>,
     /// The tools whose lost calls may be repeated; `None` until the tools have been read.
     repeatable: ArcSwapOption<HashSet<String>>,
+    /// The tools that only read; `None` until the tools have been read.
+    read_only: ArcSwapOption<HashSet<String>>,
 }
 
 impl Lists {
     pub fn forget(&self, kind: ListKind) {
         if kind == ListKind::Tools {
             self.repeatable.store(None); // a changed tool may no longer be safe to repeat
+            self.read_only.store(None);
         }
         *self.epoch.lock().entry(kind).or_default() += 1;
         self.kept.lock().remove(&kind);
@@ -141,6 +145,19 @@ impl Lists {
     pub fn knows_repeatable(&self, tool: &str) -> Option<bool> {
         let repeatable = self.repeatable.load();
         repeatable.as_ref().map(|tools| tools.contains(tool))
+    }
+
+    /// Whether the server lists the tool as read-only. Without a list, no tool is.
+    pub fn is_read_only(&self, tool: &str) -> bool {
+        let read_only = self.read_only.load();
+        read_only.as_ref().is_some_and(|tools| tools.contains(tool))
+    }
+
+    fn note_read_only(&self, tools: &[Descriptor]) {
+        let only_reads =
+            |tool: &&Descriptor| ToolAnnotations::of_tool(&tool.raw).has(ToolAnnotation::ReadOnly);
+        let names = tools.iter().filter(only_reads).map(|tool| tool.name.clone());
+        self.read_only.store(Some(Arc::new(names.collect())));
     }
 
     /// Stores which tools may be called again.
@@ -295,6 +312,7 @@ impl PooledServer {
         self.lists.note_private(kind, is_private);
         if kind == ListKind::Tools {
             self.lists.note_repeatable(&items);
+            self.lists.note_read_only(&items);
             self.lists
                 .note_mirrors(&mut items, connection.mirrors_arguments())
                 .iter()

@@ -31,6 +31,7 @@ use super::disk_writes::DiskWrites;
 use super::lists::{AnnouncedListChanges, Lists};
 use super::processes::ServerProcesses;
 use super::retry::RetryBudget;
+use super::running_calls::RunningCalls;
 use crate::upstream::credentials::account::AccountKey;
 use crate::upstream::lifecycle::startup::{StartTimeout, Startup};
 use crate::upstream::log::LogRing;
@@ -113,7 +114,11 @@ pub(in crate::upstream) struct PooledServer {
     pub single_process: Arc<SingleProcess>,
     /// The processes of all connections to the server.
     pub processes: Arc<ServerProcesses>,
+    /// The calls of all connections whose processes share a home with this one's.
+    pub calls_in_home: Arc<RunningCalls>,
     disk_writes: Mutex<DiskWrites>,
+    /// Held while the cause of writes is looked for.
+    checking_writes: tokio::sync::Mutex<()>,
     start_progress: Mutex<Option<StartProgress>>,
     /// The last requested restart that this connection has carried out.
     restarted_at: Mutex<Option<Timestamp>>,
@@ -145,6 +150,8 @@ pub(in crate::upstream) struct PooledServer {
     last_used_ms: AtomicU64,
     /// As `last_used_ms`, without health checks and lists; 0 for never.
     last_called_ms: AtomicU64,
+    /// As `last_used_ms`, for the end of a process's last call of a tool that is not read-only; 0 for never.
+    last_changed_ms: AtomicU64,
     users: Users,
     pub session: SessionUse,
     /// The log level that a client has set, with the session and connection that it applies to.
@@ -170,6 +177,7 @@ impl PooledServer {
         let settings = Arc::clone(&connection_pool.settings);
         let restarted_at = connection_pool.restarted_at(&name);
         let is_personal = connection_pool.is_personal(&name);
+        let processes = connection_pool.processes.of(&name);
         let account = AccountKey::of_connection(&connection_key.identity, &name).filter(|_| is_personal);
         Self {
             address: placed::address_of(&name, &connection_key.identity),
@@ -187,8 +195,10 @@ impl PooledServer {
             start_timeout: Mutex::new(connection_pool.servers.start_timeout(&name)),
             options: Mutex::new(connection_pool.servers.connect_options(&name)),
             single_process: Arc::default(),
-            processes: connection_pool.processes.of(&name),
+            calls_in_home: processes.calls_of(&connection_key.identity.home_owner()),
+            processes,
             disk_writes: Mutex::default(),
+            checking_writes: tokio::sync::Mutex::default(),
             start_progress: Mutex::default(),
             name,
             connection_key,
@@ -217,6 +227,7 @@ impl PooledServer {
             made: Instant::now(),
             last_used_ms: AtomicU64::new(0),
             last_called_ms: AtomicU64::new(0),
+            last_changed_ms: AtomicU64::new(0),
             users: Users::default(),
             session: SessionUse::default(),
             log_level: Mutex::default(),
@@ -384,6 +395,7 @@ impl PooledServer {
             connection.suspend(false);
         }
         self.release_session(connection).await;
+        self.wait_for_late_writes(connection).await;
         connection.close().await;
     }
 
@@ -434,6 +446,7 @@ impl PooledServer {
                 return connection.kill().await;
             }
             if connection.calls_in_flight() == 0 || Instant::now() >= until {
+                self.wait_for_late_writes(connection).await;
                 return connection.close().await;
             }
             connection.allow_next_process();

@@ -3,13 +3,12 @@
 use std::collections::HashMap;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, OnceLock, Weak};
-use std::time::Duration;
 
 use futures::future::BoxFuture;
 use parking_lot::Mutex;
-use tokio::sync::{RwLock, RwLockReadGuard, RwLockWriteGuard};
 use troupe_protocol::server::ServerName;
 
+use super::running_calls::RunningCalls;
 use crate::upstream::transport::stdio::single_process::SingleProcess;
 
 /// Looks after the files of servers.
@@ -20,6 +19,11 @@ pub trait Homes: Send + Sync + 'static {
 
     /// Records that a process of the server has written to a disk during a call.
     fn has_written<'a>(&'a self, server: &'a ServerName) -> BoxFuture<'a, ()>;
+}
+
+/// The name of a home is the time of its server's registration, a dash, and its owner.
+pub(in crate::upstream) fn owner_of(home: &str) -> &str {
+    home.split_once('-').map_or(home, |(_, owner)| owner)
 }
 
 /// The processes of all servers.
@@ -40,7 +44,7 @@ impl ProcessesByServer {
             server: server.clone(),
             homes: self.homes.get().cloned(),
             running: Arc::default(),
-            calls: RwLock::default(),
+            calls_by_home: Mutex::default(),
             watches_writes: AtomicBool::new(false),
         });
         by_server.retain(|_, known| known.strong_count() > 0);
@@ -54,8 +58,8 @@ pub struct ServerProcesses {
     server: ServerName,
     homes: Option<Weak<dyn Homes>>,
     pub(in crate::upstream) running: Arc<SingleProcess>,
-    /// Each running call shares it.
-    calls: RwLock<()>,
+    /// By the end of the home's name.
+    calls_by_home: Mutex<HashMap<String, Weak<RunningCalls>>>,
     watches_writes: AtomicBool,
 }
 
@@ -74,14 +78,23 @@ impl ServerProcesses {
         }
     }
 
-    /// Waits while calls are held. The call runs until the result is dropped.
-    pub(in crate::upstream) async fn begin_call(&self) -> RwLockReadGuard<'_, ()> {
-        self.calls.read().await
+    /// The calls of the processes that have, or in a sandbox would have, the home whose name ends with `owner`.
+    pub(in crate::upstream) fn calls_of(&self, owner: &str) -> Arc<RunningCalls> {
+        let mut by_home = self.calls_by_home.lock();
+        if let Some(known) = by_home.get(owner).and_then(Weak::upgrade) {
+            return known;
+        }
+        let calls = Arc::default();
+        by_home.retain(|_, known| known.strong_count() > 0);
+        by_home.insert(owner.to_owned(), Arc::downgrade(&calls));
+        calls
     }
 
-    /// Lets new calls wait until the result is dropped. `None` if the running calls do not end in time.
-    pub async fn hold_calls(&self, within: Duration) -> Option<RwLockWriteGuard<'_, ()>> {
-        tokio::time::timeout(within, self.calls.write()).await.ok()
+    /// Whether a connection may start a process in the home with this name, or has one there.
+    pub fn may_use_home(&self, home: &str) -> bool {
+        let by_home = self.calls_by_home.lock();
+        let calls = by_home.get(owner_of(home));
+        calls.is_some_and(|calls| calls.strong_count() > 0)
     }
 
     /// Sets whether writes to disks during calls are reported.

@@ -1,7 +1,8 @@
 //! Replaces a process that no longer responds.
 //!
 //! A process that handles one request at a time is silent during a long call. So silence counts only after the calls that were running
-//! at a test request have ended. Later calls wait behind that request, and cannot be what keeps the process busy.
+//! at a test request have ended. Later calls wait behind that request, and cannot be what keeps the process busy. Time in which Troupe
+//! has suspended the process does not count.
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -38,11 +39,18 @@ async fn stays_silent(server: &PooledServer, context: &ConnectionContext, step: 
         connection.ask_for_any_response();
     }
     let running = || context.calls.sent_over(context.connection);
-    let (earlier, mut steps) = (running(), 0);
-    while is_silent() && steps < STEPS {
-        let is_excused = server.is_suspended() || !running().is_disjoint(&earlier);
-        steps = if is_excused { 0 } else { steps + 1 };
+    let suspended = || context.suspensions.lock().total();
+    let earlier = running();
+    let mut silence = Duration::ZERO;
+    while is_silent() && silence < step * STEPS {
+        let is_busy = !running().is_disjoint(&earlier);
+        let suspended_before = suspended();
         tokio::time::sleep(step).await;
+        if is_busy {
+            silence = Duration::ZERO;
+        } else {
+            silence += step.saturating_sub(suspended().saturating_sub(suspended_before));
+        }
     }
     is_silent()
 }

@@ -24,7 +24,7 @@ use crate::upstream::call::connection_pool::UpstreamConnectionPool;
 use crate::upstream::call::handle::{Target, UpstreamHandle, UpstreamsHandle};
 use crate::upstream::call::retry::{self, RETRIES_MAX};
 use crate::upstream::messages::CallOptions;
-use crate::upstream::transport::frame;
+use crate::upstream::params::{Envelope, Params};
 
 /// Pause before a call that still has no runner is given to one again.
 const DISPATCH_AGAIN_AFTER: Duration = Duration::from_millis(200);
@@ -34,17 +34,17 @@ impl UpstreamHandle {
     pub(in crate::upstream) fn answer_within(
         &self,
         requested: &str,
-        params: Option<&RawValue>,
+        envelope: Envelope<'_>,
     ) -> Option<Duration> {
         let (pool, _) = self.connection().filter(|_| requested == method::TOOLS_CALL)?;
-        let tool = || frame::name_of(requested, params).map(String::from);
+        let tool = || envelope.name().map(String::from);
         pool.servers.answer_within(self.name(), &tool)
     }
 
     /// As [`Self::request`], for a tool with `answer_within`.
     pub(in crate::upstream) async fn request_long(
         &self,
-        params: Option<Box<RawValue>>,
+        params: Option<Params>,
         options: CallOptions,
         answer_within: Duration,
     ) -> Result<RawReply, UpstreamError> {
@@ -65,12 +65,12 @@ impl UpstreamHandle {
             kept,
             request: CallContext {
                 began: options.began,
-                ..CallContext::new(
+                ..CallContext::with_envelope(
                     &options.source,
                     principal,
                     self.name(),
                     method::TOOLS_CALL,
-                    Some(given),
+                    Envelope::of(params.as_ref()),
                 )
             },
             params: given,
@@ -82,7 +82,9 @@ impl UpstreamHandle {
     }
 
     /// `None` for a built-in server.
-    fn connection(&self) -> Option<(&OpaqueArc<UpstreamConnectionPool>, &ConnectionKey)> {
+    pub(in crate::upstream) fn connection(
+        &self,
+    ) -> Option<(&OpaqueArc<UpstreamConnectionPool>, &ConnectionKey)> {
         match &self.target {
             Target::Live {
                 connection_pool,
@@ -368,7 +370,7 @@ impl Caller<'_> {
 }
 
 /// Whether the outcome is, or may become, a reply of the server. Any other outcome says by itself what has become of the call.
-fn has_or_awaits_reply(call: &KeptCall) -> bool {
+pub(super) fn has_or_awaits_reply(call: &KeptCall) -> bool {
     call.may_be_sent() && !matches!(call.state(), LongCallState::Unknown | LongCallState::Cancelled)
 }
 

@@ -2,7 +2,6 @@
 
 use std::time::Duration;
 
-use serde_json::value::RawValue;
 use troupe_protocol::access::{ToolAnnotation, ToolAnnotations};
 use troupe_protocol::long_call::LongCallId;
 use troupe_protocol::mcp::{ListKind, method};
@@ -10,7 +9,7 @@ use troupe_runtime::Deadline;
 
 use crate::upstream::call::handle::UpstreamHandle;
 use crate::upstream::messages::CallOptions;
-use crate::upstream::transport::frame;
+use crate::upstream::params::Envelope;
 
 /// How long a call waits for the list of tools, which is usually cached.
 const LISTED_WITHIN: Duration = Duration::from_secs(2);
@@ -34,10 +33,9 @@ impl UpstreamHandle {
     }
 
     /// Marks these [open calls](Self::open_long_calls), unless the called tool is read-only. Precedes the sending of the call.
-    pub(in crate::upstream) async fn note_change(&self, params: Option<&RawValue>, open: Vec<LongCallId>) {
-        let tool = frame::name_of(method::TOOLS_CALL, params).map(String::from);
+    pub(in crate::upstream) async fn note_change(&self, envelope: Envelope<'_>, open: Vec<LongCallId>) {
         if let Some(kept) = self.gate().kept()
-            && !self.is_read_only(&tool.unwrap_or_default()).await
+            && !self.is_read_only(&envelope.name().unwrap_or_default()).await
         {
             kept.note_change(&open).await;
         }

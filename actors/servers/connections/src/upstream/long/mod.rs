@@ -84,6 +84,22 @@ impl UpstreamsHandle {
         }
     }
 
+    /// The notice for a principal who reads the result of this long call now, if that result may be out of date. Ask before the delivery.
+    #[boxed_future]
+    pub async fn outdated_notice(&self, id: LongCallId, principal: &Principal) -> Option<String> {
+        let kept = self.gate().kept().filter(|kept| kept.contains(id))?;
+        let call = kept.get(id, Some(principal)).await.ok()?;
+        let ended_at = call.shown().ended_at?;
+        if !caller::has_or_awaits_reply(&call) || !kept.may_be_outdated(id).await {
+            return None;
+        }
+        let began_at = call.began_at;
+        Some(format!(
+            "This is the result of the call that began at {began_at} and ended at {ended_at}. It may be out of date, and may \
+             not reflect changes made after that call began."
+        ))
+    }
+
     /// Waits until a long call of this principal has ended, at most until `wait`. An equal call still joins it afterwards.
     ///
     /// # Errors

@@ -243,17 +243,22 @@ impl Runner {
         }
     }
 
-    /// Resolves when the call's server is removed or replaced, unless the call is sent by then.
+    /// Resolves when the call's server is removed, replaced or renamed, unless the call is sent by then.
     async fn server_removed(&self, pool: &Pool) {
         let mut changes = pool.servers.changes();
-        let call = &self.claimed;
         while self.is_sent.load(Relaxed)
-            || pool.servers.registered_at(&call.server) == call.server_registered_at
+            || pool.servers.registered_at(&self.job.order.server) == self.claimed.server_registered_at
         {
             if changes.next().await.is_none() {
                 std::future::pending::<()>().await;
             }
         }
+    }
+
+    /// Whether the server no longer has the name under which the call is made.
+    fn is_server_renamed(&self, pool: &Pool) -> bool {
+        let kept = pool.gate.kept();
+        kept.is_some_and(|kept| kept.is_renamed(&self.job.order.server, self.claimed.server_registered_at))
     }
 
     /// Also withdraws the approval, which a new server with the same name must not inherit.
@@ -264,10 +269,15 @@ impl Runner {
         {
             tracing::warn!(%approval, %error, "cannot withdraw the approval request for a removed server");
         }
+        let reason = if self.is_server_renamed(pool) {
+            "the server was renamed while the call waited; call the tool again under its new name"
+        } else {
+            "the server was removed while the call waited"
+        };
         let error = UpstreamError::Held {
-            server: self.claimed.server.clone(),
+            server: self.job.order.server.clone(),
             what: self.claimed.tool.clone(),
-            reason: "the server was removed while the call waited".to_owned(),
+            reason: reason.to_owned(),
             code: Code::ServerNotFound,
         };
         self.unsent(pool, error)
@@ -328,7 +338,7 @@ impl Runner {
         };
         let params = params.unwrap_or_else(|| self.job.params.clone());
         let mut request =
-            pin!(upstream.request_guarded(method::TOOLS_CALL, Some(params), options, Some(self)));
+            pin!(upstream.request_guarded(method::TOOLS_CALL, Some(params.into()), options, Some(self)));
         let mut reply = loop {
             tokio::select! {
                 biased;
@@ -352,10 +362,30 @@ impl Runner {
                 reason: "the server was unreachable when the call timed out".to_owned(),
             });
         }
+        if self.is_interrupted_by_rename(pool, &reply).await {
+            reply = Err(UpstreamError::OutcomeUnknown {
+                server: order.server.clone(),
+                tool: self.claimed.tool.clone(),
+                reason: "the server was renamed while the call ran".to_owned(),
+            });
+        }
         Ok(Outcome {
             reply,
             era: upstream.era(),
         })
+    }
+
+    /// Whether the server was renamed after it may have received the call. Rules and guards then have the new name: they withdraw the
+    /// call for no reason, and do not check a result that still arrives.
+    async fn is_interrupted_by_rename(&self, pool: &Pool, reply: &Result<RawReply, UpstreamError>) -> bool {
+        let error = reply.as_ref().err();
+        if !self.is_sent.load(Relaxed) || error.is_some_and(UpstreamError::is_certainly_not_executed) {
+            return false;
+        }
+        if let (Some(UpstreamError::Withdrawn { .. }), Some(kept)) = (error, pool.gate.kept()) {
+            kept.refresh_renames().await;
+        }
+        self.is_server_renamed(pool)
     }
 
     /// Keeps the last progress, and forwards a notification to the caller.

@@ -67,16 +67,16 @@ impl LongBed {
             kept_for: Duration::from_secs(600),
         };
         let path = ActorPath::new("node/kept_results");
-        let (kept, _) = kept::actor(
-            system,
-            path,
-            &store,
-            alone(),
-            vault.clone(),
-            policy.clone(),
+        let cluster = alone();
+        let parts = kept::KeptParts {
+            store: store.clone(),
+            blobs: troupe_blobs::testkit::service(&store, cluster.clone()),
+            cluster,
+            vault: vault.clone(),
+            policy: policy.clone(),
             settings,
-        )
-        .unwrap();
+        };
+        let (kept, _) = kept::actor(system, path, parts).unwrap();
         let (guards, _) = guards::actor(system, ActorPath::new("node/guards"), &store, vault, kept).unwrap();
         let approvals = ApprovalsHandle::new(&store, policy.clone(), audit, guards.clone(), |_| false);
         let gate = bed.upstreams.gate();

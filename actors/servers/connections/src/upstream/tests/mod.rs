@@ -17,4 +17,6 @@ mod sse;
 #[cfg(unix)]
 mod starts;
 mod stdio;
+#[cfg(unix)]
+mod suspension;
 mod withdrawn;

@@ -17,6 +17,7 @@ use super::flood::{Flood, NOTIFICATIONS_PER_SECOND_MAX, Passage};
 use super::forbidden::ForbiddenRequests;
 use super::frame::Dialect;
 use super::incoming::{Incoming, decide};
+use super::suspension::Suspensions;
 use crate::upstream::call::calls::{CallTable, Unattributed};
 use crate::upstream::failure::Failure;
 use crate::upstream::log::LogRing;
@@ -58,6 +59,7 @@ pub(in crate::upstream) struct ConnectionContext {
     pub abandoned: Notify,
     /// Set by each response and each report of progress.
     pub has_responded: AtomicBool,
+    pub suspensions: Mutex<Suspensions>,
     forbidden: ForbiddenRequests,
     on_notice: OnNotice,
     flood: Flood,
@@ -87,6 +89,7 @@ impl ConnectionContext {
             era: OnceLock::new(),
             abandoned: Notify::new(),
             has_responded: AtomicBool::new(false),
+            suspensions: Mutex::default(),
             forbidden: ForbiddenRequests::default(),
             on_notice,
             flood: Flood::default(),

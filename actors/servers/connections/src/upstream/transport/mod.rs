@@ -5,7 +5,7 @@
 //! - `frame` encodes requests, `incoming` interprets messages, `answer_id` finds the call of an unreadable response
 //! - `flood`: the rate limit for notifications; `forbidden`: requests that modern servers must not send
 //! - `builtin`: servers that are part of the node
-//! - `dormant`: stands in for an idle process
+//! - `dormant`: stands in for an idle process; `suspension`: for how long a process was suspended
 
 pub(super) mod answer_id;
 pub(super) mod builtin;
@@ -19,6 +19,7 @@ pub(super) mod frame;
 pub(super) mod http;
 pub(super) mod incoming;
 pub(super) mod stdio;
+pub(super) mod suspension;
 
 /// A message of unknown length that has grown to this size gets room for the largest message at once. Pages count only when they
 /// are written, whereas each step of growth would leave a copy behind.

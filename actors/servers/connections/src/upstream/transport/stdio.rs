@@ -238,8 +238,13 @@ impl StdioLink {
         } else {
             GroupSignal::Resume
         };
-        self.process
-            .is_some_and(|process| process::signal_group(process, signal))
+        // Held during the signal, so that signals are counted in the order in which they are sent.
+        let mut suspensions = self.connection_context.suspensions.lock();
+        let is_done = self
+            .process
+            .is_some_and(|process| process::signal_group(process, signal));
+        suspensions.set(is_suspended && is_done);
+        is_done
     }
 
     /// Allows the server's next process to start while this one still has calls in flight.
@@ -367,6 +372,7 @@ impl Pump {
 
     /// Reads messages until the process closes its output.
     async fn read(&self, stdout: ChildStdout) -> String {
+        let stdout = self.startup.single_process.counted(stdout);
         let mut lines = FramedRead::with_capacity(stdout, Lines::new(self.message_bytes_max), 16 * 1024);
         loop {
             match lines.next().await {
@@ -507,7 +513,7 @@ impl Pump {
     }
 
     async fn keep_stderr(&self, stderr: ChildStderr) {
-        let mut lines = BufReader::new(stderr);
+        let mut lines = BufReader::new(self.startup.single_process.counted(stderr));
         let mut line = Vec::new();
         loop {
             line.clear();

@@ -57,7 +57,8 @@ fn put(draft: &mut RegistryDraft, server: &str, host: &str) {
 async fn apply(store: &Store, change: impl FnOnce(&mut RegistryDraft)) -> Vec<String> {
     let vault = store.replicated::<String>(VAULT, 1);
     let sealer = Arc::new(OpenVault(vault.clone()));
-    let mut draft = RegistryDraft::read(store, sealer, Capacity::DEFAULT, ClusterFormat::V4)
+    let node = troupe_protocol::id::NodeId::from_ulid(1_u128.into());
+    let mut draft = RegistryDraft::read(store, sealer, Capacity::DEFAULT, ClusterFormat::V4, node)
         .await
         .unwrap();
     change(&mut draft);

@@ -1,6 +1,6 @@
-//! Moves of servers between nodes.
+//! Moves of servers between nodes, and the return to an earlier copy of their files.
 
-use axum::{Json, extract::State};
+use axum::{Json, extract::State, http::StatusCode};
 use troupe_edge::{ApiJson, ApiPath, ApiResult, Caller};
 use troupe_protocol::server::{ServerMove, ServerName, ServerPlacement};
 use utoipa_axum::{router::OpenApiRouter, routes};
@@ -8,11 +8,16 @@ use utoipa_axum::{router::OpenApiRouter, routes};
 use super::reachable;
 use crate::state::ApiState;
 
-/// A move copies files and starts the server, so it has a timeout of its own.
-pub const MOVE_PATH: &str = "/api/v1/servers/{name}/move";
+/// These copy files and start the server, so they have timeouts of their own.
+pub const SLOW_PATHS: [&str; 2] = [
+    "/api/v1/servers/{name}/move",
+    "/api/v1/servers/{name}/revert-files",
+];
 
 pub fn routes() -> OpenApiRouter<ApiState> {
-    OpenApiRouter::new().routes(routes!(move_server))
+    OpenApiRouter::new()
+        .routes(routes!(move_server))
+        .routes(routes!(revert_server_files))
 }
 
 /// Moves a server with a command to another node, which becomes its home. Calls in flight finish first. The response
@@ -32,4 +37,24 @@ async fn move_server(
     let moved = state.placement.move_server(&name, &request).await;
     audited.ended(&moved);
     Ok(Json(moved?))
+}
+
+/// Replaces the private home folder of a sandboxed server with the last copy that was made between calls. A copy made during a
+/// call can hold a half-written file. This is possible for seven days after a failover from such a copy, while the server's
+/// placement has `revertible_to`. The replaced files are set aside.
+#[utoipa::path(
+    post, path = "/api/v1/servers/{name}/revert-files", tag = "servers", params(("name" = ServerName, Path)),
+    responses((status = 204, description = "The server has the files of that copy"))
+)]
+async fn revert_server_files(
+    State(state): State<ApiState>,
+    caller: Caller,
+    ApiPath(name): ApiPath<String>,
+) -> ApiResult<StatusCode> {
+    let name: ServerName = reachable(&state, &name).await?;
+    let audited = state.auditing(&caller, "server.revert_files", name.as_str());
+    let reverted = state.placement.revert_files(&name).await;
+    audited.ended(&reverted);
+    reverted?;
+    Ok(StatusCode::NO_CONTENT)
 }

@@ -26,7 +26,7 @@ use super::server::UpstreamHandle;
 use crate::upstream::call::connection_key::OnBehalfOf;
 use crate::upstream::long::Runner;
 use crate::upstream::messages::CallOptions;
-use crate::upstream::params::Envelope;
+use crate::upstream::params::{Envelope, Params};
 use crate::upstream::to_client::questions::{Question, QuestionsTo};
 
 /// Why a request is not sent to its server.
@@ -82,13 +82,13 @@ impl UpstreamHandle {
     pub(in crate::upstream) async fn request_guarded(
         &self,
         method: &str,
-        mut params: Option<Box<RawValue>>,
+        mut params: Option<Params>,
         mut options: CallOptions,
         runner: Option<&Runner>,
     ) -> Result<RawReply, UpstreamError> {
         let Some(principal) = options.principal.clone() else {
             return self
-                .request_directly(method, Envelope::read(params.as_deref()), options)
+                .request_directly(method, Envelope::of(params.as_ref()), options)
                 .await;
         };
         let (gate, deadline) = (self.gate(), options.deadline);
@@ -99,13 +99,15 @@ impl UpstreamHandle {
             began: options.began,
             ..CallContext::new(&source, &principal, self.name(), method, None)
         };
-        let answer = match base.is_tool_call() {
-            true => form::take_answer(&mut params),
-            false => None,
-        };
+        let mut answer = None;
+        if base.is_tool_call() && Envelope::of(params.as_ref()).request_state().is_some() {
+            let mut text = params.map(Params::into_text);
+            answer = form::take_answer(&mut text);
+            params = text.map(Params::from);
+        }
         let (mut notes, mut notice) = (Vec::new(), None);
         let request = CallContext {
-            params: params.as_deref(),
+            envelope: Envelope::of(params.as_ref()),
             ..base
         };
         if let Some(reply) = self.read_kept(&request, deadline).await {
@@ -121,10 +123,10 @@ impl UpstreamHandle {
             waiting.end();
             let checked = checked?;
             (notes, notice) = (checked.notes, checked.notice);
-            params = checked.changed.or(params);
+            params = checked.changed.map(Params::from).or(params);
         }
         let request = CallContext {
-            params: params.as_deref(),
+            envelope: Envelope::of(params.as_ref()),
             ..base
         };
         let has_stream = runner.map_or(options.progress.is_some(), Runner::takes_forms);
@@ -220,11 +222,11 @@ impl UpstreamHandle {
         };
         let refused = |code, reason, notes, decider| {
             // The record has the address of a read, which a guard may have refused.
-            let params = request
-                .params
-                .filter(|_| request.method != method::RESOURCES_READ);
-            self.gate()
-                .record_refusal(&CallContext { params, ..*request }, None, code, notes, decider);
+            let mut recorded = *request;
+            if request.method == method::RESOURCES_READ {
+                recorded.envelope = Envelope::default();
+            }
+            self.gate().record_refusal(&recorded, None, code, notes, decider);
             held(request, code, reason)
         };
         // With repeated members, the server could read another name or other arguments than the guards.
@@ -261,7 +263,7 @@ impl UpstreamHandle {
         let of_tool = CallContext {
             method: method::TASKS_RESULT,
             task_tool: Some(&kept.tool),
-            params: None,
+            envelope: Envelope::default(),
             ..*request
         };
         if self.decide_again(&of_tool, deadline).await.is_err() {

@@ -1,20 +1,58 @@
 //! Troupe's notices in the structured content of results for MCP clients.
 
-use troupe_policy::guards::{has_notice, with_structured_notice};
+use troupe_policy::guards::{has_notice, with_declared_notice, with_structured_notice};
+use troupe_policy::kept::Outcome;
+use troupe_protocol::access::Principal;
+use troupe_protocol::cluster::ClusterFormat;
 use troupe_protocol::jsonrpc::{RawReply, edit};
+use troupe_protocol::long_call::LongCall;
 use troupe_protocol::mcp::ListKind;
-use troupe_runtime::Deadline;
+use troupe_runtime::{Deadline, boxed_future};
 
+use super::UpstreamsHandle;
 use super::server::{LISTED_WITHIN, UpstreamHandle};
+use crate::upstream::call::connection_key::OnBehalfOf;
 
 /// Whether the reply is a result with a notice. Reads only its beginning.
 pub(super) fn is_with_notice(reply: &RawReply) -> bool {
     matches!(reply, RawReply::Result(result) if has_notice(result.get()))
 }
 
+impl UpstreamsHandle {
+    /// The outcome of a long call with its notices in the structured content, for a client that gets it as the result of a task.
+    #[boxed_future]
+    pub async fn with_structured_notice(
+        &self,
+        call: &LongCall,
+        principal: &Principal,
+        mut outcome: Outcome,
+        is_notice_declared: bool,
+    ) -> Outcome {
+        if !outcome.reply.as_ref().is_ok_and(is_with_notice) {
+            return outcome;
+        }
+        let on_behalf_of = OnBehalfOf::principal(principal);
+        let connected = self
+            .get_for(&call.server, &on_behalf_of, Deadline::within(LISTED_WITHIN))
+            .await;
+        outcome.reply = match (outcome.reply, connected) {
+            (Ok(reply), Ok(upstream)) => Ok(upstream
+                .with_structured_notice(&call.tool, reply, is_notice_declared)
+                .await),
+            (reply, _) => reply,
+        };
+        outcome
+    }
+}
+
 impl UpstreamHandle {
     /// The tool's reply with its notices in its structured content, if the tool's output schema is known to allow that.
-    pub(super) async fn with_structured_notice(&self, tool: &str, reply: RawReply) -> RawReply {
+    pub(super) async fn with_structured_notice(
+        &self,
+        tool: &str,
+        reply: RawReply,
+        is_notice_declared: bool,
+    ) -> RawReply {
         let RawReply::Result(result) = &reply else {
             return reply;
         };
@@ -29,7 +67,14 @@ impl UpstreamHandle {
         let Some(listed) = tools.iter().find(|listed| listed.name == tool) else {
             return reply;
         };
-        let schema = edit::member(&listed.raw, "outputSchema").filter(|schema| schema.get() != "null");
+        let mut schema = edit::member(&listed.raw, "outputSchema").filter(|schema| schema.get() != "null");
+        // The client may have got its list from a node with an earlier format, which declares no notice.
+        let connection = self.connection();
+        let all_nodes_declare =
+            connection.is_some_and(|(pool, _)| pool.cluster.membership().format() >= ClusterFormat::V5);
+        if is_notice_declared && all_nodes_declare && schema.and_then(with_declared_notice).is_some() {
+            schema = None;
+        }
         with_structured_notice(result, schema).map_or(reply, RawReply::Result)
     }
 }

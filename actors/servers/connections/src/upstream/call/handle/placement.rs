@@ -10,17 +10,49 @@ use troupe_runtime::{Deadline, boxed_future};
 use super::UpstreamsHandle;
 use crate::upstream::call::connection_key::ConnectionKey;
 use crate::upstream::call::pooled_server::PooledServer;
-use crate::upstream::call::processes::{Homes, ServerProcesses};
+use crate::upstream::call::processes::{Homes, ServerProcesses, owner_of};
+use crate::upstream::call::running_calls::RunningCalls;
+use crate::upstream::transport::connection::Connection;
 
-/// The processes of a server, suspended until this is dropped.
-pub struct Frozen {
-    connections: Vec<Arc<PooledServer>>,
+/// The processes that use one private home.
+pub struct HomeProcesses {
+    /// Their running calls.
+    pub calls: Arc<RunningCalls>,
+    servers: Vec<Arc<PooledServer>>,
 }
 
-impl Drop for Frozen {
+impl HomeProcesses {
+    /// Their IDs.
+    pub fn ids(&self) -> Vec<u32> {
+        let servers = self.servers.iter();
+        servers.flat_map(|server| server.single_process.ids()).collect()
+    }
+
+    /// Suspends them, so that they change no file. One that is still starting goes on.
+    pub fn pause(&self) -> PausedProcesses {
+        let mut paused = Vec::new();
+        for server in &self.servers {
+            if let Some(connection) = server.connection() {
+                connection.suspend(true);
+                paused.push((Arc::clone(server), connection));
+            }
+        }
+        PausedProcesses(paused)
+    }
+}
+
+/// Processes that are suspended until this is dropped.
+pub struct PausedProcesses(Vec<(Arc<PooledServer>, Arc<Connection>)>);
+
+impl Drop for PausedProcesses {
+    /// A process that is suspended for lack of a lease stays so.
     fn drop(&mut self) {
-        for connection in &self.connections {
-            connection.freeze(false);
+        for (server, connection) in &self.0 {
+            connection.suspend(server.is_suspended());
+            // The lease may have ended just now.
+            if server.is_suspended() {
+                connection.suspend(true);
+            }
         }
     }
 }
@@ -92,13 +124,12 @@ impl UpstreamsHandle {
             .all(|connection| connection.may_move(&open_sessions))
     }
 
-    /// Suspends a server's processes, so that they change no file.
-    pub fn freeze(&self, name: &ServerName) -> Frozen {
-        let connections = self.connection_pool.connections_to(name);
-        for connection in &connections {
-            connection.freeze(true);
-        }
-        Frozen { connections }
+    /// The processes of a server that use the private home with this name.
+    pub fn processes_in_home(&self, name: &ServerName, home: &str) -> HomeProcesses {
+        let calls = self.processes(name).calls_of(owner_of(home));
+        let mut servers = self.connection_pool.connections_to(name);
+        servers.retain(|server| Arc::ptr_eq(&server.calls_in_home, &calls));
+        HomeProcesses { calls, servers }
     }
 
     /// Reports writes to disks during the calls that were not checked before their answer.

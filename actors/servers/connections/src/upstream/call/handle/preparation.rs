@@ -16,8 +16,6 @@ use crate::upstream::transport::stdio::process::SpawnError;
 
 const SECRETS_WITHIN: Duration = Duration::from_secs(30);
 const INSTALLED_WITHIN: Duration = Duration::from_secs(600);
-/// A network file system may hang.
-const FILES_CHECKED_WITHIN: Duration = Duration::from_secs(5);
 
 impl UpstreamsHandle {
     /// Installs on this node what a start of the server would install, without starting it. Cancel-safe.
@@ -60,6 +58,7 @@ impl UpstreamsHandle {
     }
 
     /// Why this node cannot run the server's command, as a phrase that every user may read. `None` if nothing speaks against it.
+    /// Has no timeout: it waits for the trial of the sandbox, and for a file system that hangs.
     #[boxed_future]
     pub async fn cannot_run(&self, name: &ServerName) -> Option<String> {
         let transport = self.connection_pool.servers.find(name)?.transport?;
@@ -79,9 +78,6 @@ impl UpstreamsHandle {
         }
         let checking =
             tokio::task::spawn_blocking(move || preparation::missing(&transport, sandbox.as_ref()));
-        tokio::time::timeout(FILES_CHECKED_WITHIN, checking)
-            .await
-            .ok()?
-            .ok()?
+        checking.await.ok()?
     }
 }

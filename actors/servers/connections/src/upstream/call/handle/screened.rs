@@ -35,11 +35,11 @@ impl UpstreamHandle {
                 (options.progress, to_caller, notifications) = (Some(sender), Some(progress), Some(receiver));
             }
         }
-        let mut forwarding = pin!(self.forward(
-            request.method,
-            Envelope::read(listed.as_deref().or(request.params)),
-            options
-        ));
+        let envelope = match &listed {
+            Some(listed) => Envelope::read(Some(listed)),
+            None => request.envelope,
+        };
+        let mut forwarding = pin!(self.forward(request.method, envelope, options));
         let Some(screen) = screen else {
             return forwarding.await;
         };

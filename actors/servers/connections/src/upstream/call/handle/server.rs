@@ -155,23 +155,24 @@ impl UpstreamHandle {
             options.source,
             CallSource::Mcp | CallSource::Server | CallSource::Virtual(_)
         );
+        let is_notice_declared = options.is_notice_declared;
         let mut tool = None;
         if is_for_client && method == method::TOOLS_CALL {
             tool = envelope.subject(method);
         }
-        let reply = if let Some(answer_within) = self.answer_within(method, envelope.params) {
-            boxed(|| self.request_long(params.map(Params::into_text), options, answer_within)).await?
+        let reply = if let Some(answer_within) = self.answer_within(method, envelope) {
+            boxed(|| self.request_long(params, options, answer_within)).await?
         } else if self.gate().is_guarded() {
             options.long_call = None;
             // Boxed, so that requests on nodes without guards do not reserve memory for this future.
-            boxed(|| self.request_guarded(method, params.map(Params::into_text), options, None)).await?
+            boxed(|| self.request_guarded(method, params, options, None)).await?
         } else {
             options.long_call = None;
             self.request_directly(method, envelope, options).await?
         };
         match tool {
             Some(tool) if is_with_notice(&reply) => {
-                Ok(boxed(|| self.with_structured_notice(&tool, reply)).await)
+                Ok(boxed(|| self.with_structured_notice(&tool, reply, is_notice_declared)).await)
             }
             _ => Ok(reply),
         }
@@ -196,7 +197,7 @@ impl UpstreamHandle {
         let request = CallContext {
             task_tool: task_tool.as_deref(),
             began: options.began,
-            ..CallContext::new(&source, &principal, self.name(), method, envelope.params)
+            ..CallContext::with_envelope(&source, &principal, self.name(), method, envelope)
         };
         let entered = self.try_enter(&request, deadline).await;
         let refused = |refused: CallRefused| refused.into_error(request.server, request.subject());
@@ -218,7 +219,7 @@ impl UpstreamHandle {
         request: &CallContext<'_>,
     ) {
         if let Some(error) = reply.as_ref().ok().filter(|reply| is_server_error(reply)) {
-            permit.note_error(boxed(|| self.error_message(error, request.params)).await);
+            permit.note_error(boxed(|| self.error_message(error, request.params())).await);
             if boxed(|| self.lacks_tool(request)).await {
                 permit.refuse(Code::ToolNotFound);
             }
@@ -246,7 +247,7 @@ impl UpstreamHandle {
     ) -> Result<RawReply, UpstreamError> {
         let open_long_calls = self.open_long_calls(method, &options);
         if !open_long_calls.is_empty() {
-            boxed(|| self.note_change(envelope.params, open_long_calls)).await;
+            boxed(|| self.note_change(envelope, open_long_calls)).await;
         }
         match &self.target {
             Target::Live { pooled_server, .. } if pooled_server.connection_key.is_shared() => {

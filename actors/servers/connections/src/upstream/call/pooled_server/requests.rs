@@ -301,14 +301,15 @@ impl PooledServer {
             };
             let mut at_process = None;
             if connection.is_process() && CALLS.contains(&method) {
-                at_process = Some(self.begin_call_at_process().await);
+                let tool = if method == method::TOOLS_CALL { name } else { None };
+                at_process = Some(self.begin_call_at_process(tool).await);
             }
             let answered = connection.call(&call).await;
             abandon.disarm();
             let answered = self.with_refusals(&connection, &call, answered);
             // Before the answer, so that the server does not fail over without what it has acknowledged.
             if at_process.is_some_and(CallAtProcess::end) {
-                boxed(|| self.processes.report_writes()).await;
+                boxed(|| self.check_writes()).await;
             }
             match answered {
                 // The server has not executed the call: its tool names other headers than in the last list.

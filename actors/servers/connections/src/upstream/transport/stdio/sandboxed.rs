@@ -62,7 +62,7 @@ pub(super) async fn spawn(
     );
     let home = match (kept, &dependencies.identity) {
         (KeptFiles::All { registered_at }, user) if !user.is_one_client() => {
-            let user = user.digest().unwrap_or_else(|| "shared".to_owned());
+            let user = user.home_owner();
             Some(folder.join(format!("homes/{}-{user}", registered_at.unix_ms())))
         }
         _ => None,

@@ -2,9 +2,12 @@
 //! answers calls.
 
 use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
 
 use parking_lot::Mutex;
+use tokio::io::AsyncRead;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, watch};
+use tokio_util::io::InspectReader;
 
 use super::process::{GroupSignal, signal_group};
 
@@ -14,6 +17,7 @@ pub(in crate::upstream) struct SingleProcess {
     permits: Arc<Semaphore>,
     /// The running processes: the last one, and replaced ones that still answer calls.
     running: watch::Sender<Vec<u32>>,
+    output_bytes: AtomicU64,
 }
 
 /// A process that runs until this is dropped.
@@ -32,6 +36,7 @@ impl Default for SingleProcess {
         Self {
             permits: Arc::new(Semaphore::new(1)),
             running: watch::Sender::new(Vec::new()),
+            output_bytes: AtomicU64::new(0),
         }
     }
 }
@@ -66,6 +71,18 @@ impl SingleProcess {
     /// The IDs of the running processes, the latest last.
     pub fn ids(&self) -> Vec<u32> {
         self.running.borrow().clone()
+    }
+
+    /// Standard output or error of a process, which adds to [`output_bytes`](Self::output_bytes).
+    pub(super) fn counted(&self, output: impl AsyncRead + Unpin) -> impl AsyncRead + Unpin {
+        InspectReader::new(output, |bytes: &[u8]| {
+            self.output_bytes.fetch_add(bytes.len() as u64, Ordering::Relaxed);
+        })
+    }
+
+    /// What the processes have written to Troupe, and so not to a file.
+    pub fn output_bytes(&self) -> u64 {
+        self.output_bytes.load(Ordering::Relaxed)
     }
 
     /// Kills all processes, and all that they started.

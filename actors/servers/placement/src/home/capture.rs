@@ -1,0 +1,188 @@
+//! One home at one moment, as chunks on this node.
+
+use std::collections::HashSet;
+use std::path::PathBuf;
+use std::time::{Duration, SystemTime};
+
+use tokio::time::Instant;
+use troupe_blobs::{BlobBatch, BlobService, Pins};
+use troupe_connections::upstream::{HomeProcesses, mapped_inodes};
+use troupe_protocol::server::ServerName;
+use troupe_protocol::time::Timestamp;
+use troupe_store::BlobId;
+
+use super::archive::Listing;
+use super::chunks::{CLOCK_TICK, Scan, SegmentCache};
+use super::in_background;
+use super::index::{HomeVersion, write_list};
+use super::state::HomeState;
+use crate::error::PlacementError;
+use crate::shared::{Shared, now};
+
+/// A copy is given up if it would pause the processes for longer.
+pub(super) const PAUSE_MAX: Duration = Duration::from_secs(10);
+
+/// How long a capture waits for a moment between calls, and may then hold new calls until short ones have ended.
+#[derive(Clone, Copy)]
+pub(super) struct Patience {
+    pub wait: Duration,
+    pub hold: Duration,
+}
+
+pub(super) struct Capture {
+    pub version: HomeVersion,
+    pub pins: Pins,
+    pub chunks: Vec<BlobId>,
+    /// Present if an equal stamp proves that nothing has changed since.
+    pub stamp: Option<u64>,
+    pub is_during_call: bool,
+    pub pause: Duration,
+}
+
+/// Reads one home. Its owner holds the home's cache, so nobody else pauses its processes.
+pub(super) struct HomeReader<'a> {
+    shared: &'a Shared,
+    server: &'a ServerName,
+    home: &'a str,
+    root: PathBuf,
+    cache: tokio::sync::MutexGuard<'a, SegmentCache>,
+    /// What was read while the processes ran.
+    pins: Pins,
+}
+
+/// The part of a reading that blocks.
+struct Reading {
+    blobs: BlobService,
+    root: PathBuf,
+    home: String,
+    processes: Vec<u32>,
+    is_paused: bool,
+    taken_at: Timestamp,
+}
+
+impl Shared {
+    pub(super) async fn home_reader<'a>(
+        &'a self,
+        server: &'a ServerName,
+        home: &'a str,
+        state: &'a HomeState,
+    ) -> Result<HomeReader<'a>, PlacementError> {
+        Ok(HomeReader {
+            shared: self,
+            server,
+            home,
+            root: self.folders(server)?.homes(),
+            cache: state.cache.lock().await,
+            pins: Pins::default(),
+        })
+    }
+}
+
+impl HomeReader<'_> {
+    fn processes(&self) -> HomeProcesses {
+        self.shared.upstreams.processes_in_home(self.server, self.home)
+    }
+
+    /// Stores what has changed, while the processes run. The result may mix several moments, so it only serves to tell whether
+    /// anything has changed. It is absent if a file vanished.
+    pub async fn read_ahead(&mut self) -> Result<Option<(BlobId, Option<u64>)>, PlacementError> {
+        let (capture, batch) = self.read(self.processes().ids(), false).await?;
+        self.pins.merge(finish(batch).await?);
+        match capture {
+            Ok(capture) => Ok(Some((capture.version.list, capture.stamp))),
+            Err(PlacementError::Io(_)) => Ok(None),
+            Err(error) => Err(error),
+        }
+    }
+
+    /// Pauses the processes, and stores what has changed since [`read_ahead`](Self::read_ahead).
+    pub async fn capture(
+        &mut self,
+        patience: Patience,
+        accepts_running_call: bool,
+    ) -> Result<Capture, PlacementError> {
+        let calls = self.processes().calls;
+        let held = calls.hold_when_idle(patience.wait, patience.hold).await;
+        let is_during_call = held.is_none();
+        if is_during_call && !accepts_running_call {
+            return Err(PlacementError::Busy);
+        }
+        let processes = self.processes();
+        let paused_at = Instant::now();
+        let paused = processes.pause();
+        tokio::time::sleep(CLOCK_TICK).await;
+        let read = tokio::time::timeout(PAUSE_MAX, self.read(processes.ids(), true)).await;
+        drop(paused);
+        drop(held);
+        let pause = paused_at.elapsed();
+        let (capture, batch) = read.map_err(|_| PlacementError::PauseTooLong)??;
+        let mut capture = capture?;
+        capture.pins = finish(batch).await?;
+        capture.is_during_call = is_during_call;
+        capture.pause = pause;
+        Ok(capture)
+    }
+
+    async fn read(
+        &mut self,
+        processes: Vec<u32>,
+        is_paused: bool,
+    ) -> Result<(Result<Capture, PlacementError>, BlobBatch), PlacementError> {
+        let reading = Reading {
+            blobs: self.shared.blobs.clone(),
+            root: self.root.clone(),
+            home: self.home.to_owned(),
+            processes,
+            is_paused,
+            taken_at: now(),
+        };
+        let mut cache = std::mem::take(&mut *self.cache);
+        let (capture, batch, cache) = in_background(move || {
+            let mut batch = reading.blobs.batch();
+            let capture = reading.read(&mut cache, &mut batch);
+            Ok((capture, batch, cache))
+        })
+        .await?;
+        *self.cache = cache;
+        match capture {
+            // What was written so far goes, too.
+            Err(error @ PlacementError::Blob(_)) => Err(error),
+            capture => Ok((capture, batch)),
+        }
+    }
+}
+
+impl Reading {
+    fn read(&self, cache: &mut SegmentCache, batch: &mut BlobBatch) -> Result<Capture, PlacementError> {
+        let listed_at = SystemTime::now();
+        let listing = Listing::of_home(&self.root, &self.home, u64::MAX)?;
+        let mapped: HashSet<u64> = self.processes.iter().copied().flat_map(mapped_inodes).collect();
+        let scan = Scan {
+            listing: &listing,
+            listed_at,
+            mapped_inodes: &mapped,
+        };
+        let chunks = scan.chunks(cache, batch)?;
+        let stamp = listing.stamp();
+        // A process that is starting is not paused.
+        if self.is_paused && Listing::of_home(&self.root, &self.home, u64::MAX)?.stamp() != stamp {
+            return Err(PlacementError::Changed);
+        }
+        Ok(Capture {
+            version: HomeVersion {
+                list: write_list(&chunks, batch)?,
+                bytes: listing.bytes,
+                taken_at: self.taken_at,
+            },
+            pins: Pins::default(),
+            chunks,
+            stamp: scan.has_reliable_stamp().then_some(stamp),
+            is_during_call: false,
+            pause: Duration::ZERO,
+        })
+    }
+}
+
+async fn finish(batch: BlobBatch) -> Result<Pins, PlacementError> {
+    in_background(move || Ok(batch.finish()?)).await
+}

@@ -1,0 +1,233 @@
+//! A copy of all homes between calls, for a move or a backup; and what a node removes when it no longer needs it.
+
+use std::path::PathBuf;
+use std::time::Duration;
+
+use futures::{StreamExt, TryStreamExt};
+use troupe_blobs::Pins;
+use troupe_protocol::server::ServerName;
+
+use super::capture::Patience;
+use super::in_background;
+use super::index::{CopyIndex, HomeVersion, HomeVersions};
+use super::state::HomeState;
+use crate::error::PlacementError;
+use crate::needs::Needs;
+use crate::record::{FilesRecord, HomeCopy};
+use crate::shared::{Shared, now};
+
+const PATIENCE: Patience = Patience {
+    wait: Duration::from_secs(2),
+    hold: Duration::from_secs(2),
+};
+/// The regular copies go on between two attempts.
+const ATTEMPTS_MAX: usize = 4;
+const HOMES_AT_ONCE_MAX: usize = 16;
+const PROCESS_CHECK_EVERY: Duration = Duration::from_millis(10);
+
+/// A home between calls.
+struct QuietHome {
+    name: String,
+    versions: HomeVersions,
+    /// Whether the version is an earlier one, or absent, because the home's calls did not end.
+    is_outdated: bool,
+    _pins: Pins,
+}
+
+impl Needs {
+    /// The copy that the nodes must keep.
+    pub(super) fn needed_copy(&self) -> Option<&HomeCopy> {
+        if !self.is_carried() {
+            return None;
+        }
+        self.files.as_ref()?.copy.as_ref()
+    }
+}
+
+impl Shared {
+    /// See [`Question::Release`](crate::wire::Question::Release).
+    pub async fn release(&self, name: &ServerName) -> Result<Option<HomeCopy>, PlacementError> {
+        let local = self.local(name);
+        let processes = self.upstreams.processes(name);
+        let check_has_left = || match self.placed(name)? {
+            (_, placement) if placement.runs_on(self.own) => Err(PlacementError::NotHere),
+            (needs, _) => Ok(needs),
+        };
+        while processes.are_running()
+            || self
+                .needs(name)
+                .is_some_and(|needs| self.runs_under_former_name(&needs))
+        {
+            check_has_left()?;
+            tokio::time::sleep(PROCESS_CHECK_EVERY).await;
+        }
+        let _folders = local.folders.write().await;
+        // The node that asks knows better who the holder is: this one may not have applied its own claim yet.
+        let needs = check_has_left()?;
+        if !needs.is_carried() || !self.folders(name)?.homes().exists() {
+            return Ok(None);
+        }
+        let copy = self.copy_between_calls(name, self.held_files(&needs)).await?;
+        if copy.is_outdated {
+            return Err(PlacementError::Busy);
+        }
+        Ok(Some(copy))
+    }
+
+    /// See [`Question::Copy`](crate::wire::Question::Copy).
+    pub async fn copy_for_backup(&self, name: &ServerName) -> Result<Option<HomeCopy>, PlacementError> {
+        let local = self.local(name);
+        let _folders = local.folders.read().await;
+        let needs = self.needs(name);
+        let Some(files) = needs.as_ref().and_then(|needs| self.held_files(needs)) else {
+            return Ok(None);
+        };
+        let mut bytes = 0u64;
+        for home in self.folders(name)?.home_names()? {
+            bytes = bytes.saturating_add(self.list_home(name, &home).await?.bytes);
+        }
+        if bytes > self.home_bytes_max {
+            return Ok(None);
+        }
+        let copy = self.copy_between_calls(name, Some(files)).await?;
+        // Release 0.4 would take it for a current copy.
+        if copy.is_outdated && !self.has_chunked_copies() {
+            return Err(PlacementError::Busy);
+        }
+        Ok(Some(copy))
+    }
+
+    async fn copy_between_calls(
+        &self,
+        name: &ServerName,
+        files: Option<&FilesRecord>,
+    ) -> Result<HomeCopy, PlacementError> {
+        let taken_at = now();
+        let state = self.copy_state(name, files.map_or(0, |files| files.claims));
+        let mut recorded = CopyIndex::default();
+        if let Some(files) = files {
+            recorded = self.recorded_index(files).await?.unwrap_or_default();
+        }
+        let mut captures = Vec::new();
+        for (home, state) in self.home_states(name, &state)? {
+            let recorded = recorded.homes.remove(&home).unwrap_or_default();
+            captures.push(async move { self.quiet_home(name, home, &state, recorded).await });
+        }
+        let captures = futures::stream::iter(captures).buffer_unordered(HOMES_AT_ONCE_MAX);
+        let homes: Vec<QuietHome> = captures.try_collect().await?;
+        let mut index = CopyIndex::default();
+        for home in homes.iter().filter(|home| home.versions.newest().is_some()) {
+            index.homes.insert(home.name.clone(), home.versions.clone());
+        }
+        let mut copy = self.store_copy(name, &index, taken_at).await?;
+        copy.is_outdated = homes.iter().any(|home| home.is_outdated);
+        Ok(copy)
+    }
+
+    async fn quiet_home(
+        &self,
+        server: &ServerName,
+        name: String,
+        state: &HomeState,
+        mut versions: HomeVersions,
+    ) -> Result<QuietHome, PlacementError> {
+        versions.during_call = None;
+        let mut is_outdated = true;
+        let mut pins = Pins::default();
+        for _ in 0..ATTEMPTS_MAX {
+            let mut reader = self.home_reader(server, &name, state).await?;
+            let ahead = reader.read_ahead().await?.map(|(list, _)| list);
+            match reader.capture(PATIENCE, false).await {
+                Ok(capture) => {
+                    versions.add(capture.version, false);
+                    pins = capture.pins;
+                    is_outdated = false;
+                }
+                // A call that has changed nothing so far does not outdate the last version.
+                Err(PlacementError::Busy) => {
+                    let is_current = |version: &HomeVersion| Some(&version.list) == ahead.as_ref();
+                    is_outdated = !versions.between_calls.as_ref().is_some_and(is_current);
+                }
+                Err(PlacementError::Changed) => {}
+                Err(error) => return Err(error),
+            }
+            if !is_outdated {
+                break;
+            }
+        }
+        Ok(QuietHome {
+            name,
+            versions,
+            is_outdated,
+            _pins: pins,
+        })
+    }
+
+    /// The files that [`tidy`](Self::tidy) is going to remove. Blocks.
+    pub fn outdated_copies(&self, name: &ServerName) -> Vec<PathBuf> {
+        let (Ok(folders), Ok((needs, placement))) = (self.folders(name), self.placed(name)) else {
+            return Vec::new();
+        };
+        let files = needs.files.as_ref().filter(|_| needs.is_carried());
+        if !placement.runs_on(self.own) && files.is_some_and(|files| self.is_handing_over(files)) {
+            return Vec::new();
+        }
+        folders.copies_except(needs.needed_copy())
+    }
+
+    /// For a server that runs elsewhere: its next node may be reading the last copy.
+    fn is_handing_over(&self, files: &FilesRecord) -> bool {
+        files.holder == self.own || files.is_restored
+    }
+
+    /// Removes what this node no longer needs of a server: outdated copies, and homes that another node has taken over.
+    pub async fn tidy(&self, name: &ServerName) -> Result<(), PlacementError> {
+        let folders = self.folders(name)?;
+        if !folders.homes().exists() && !folders.copies().exists() {
+            return Ok(());
+        }
+        let local = self.local(name);
+        // A wait for the exclusive lock would hold up the copies of all homes behind that of one.
+        let is_held = self
+            .needs(name)
+            .is_some_and(|needs| self.held_files(&needs).is_some());
+        if !is_held && !self.discard_former_homes(name).await? {
+            return Ok(());
+        }
+        let _folders = local.folders.read().await;
+        let (needs, placement) = self.placed(name)?;
+        if is_held && !placement.runs_on(self.own) {
+            return Ok(());
+        }
+        let blobs = self.blobs.clone();
+        in_background(move || {
+            if folders.remove_copies_except(needs.needed_copy()) {
+                blobs.sweep_soon();
+            }
+            Ok(())
+        })
+        .await
+    }
+
+    /// Returns `false` while another node may be reading a copy that no record names.
+    async fn discard_former_homes(&self, name: &ServerName) -> Result<bool, PlacementError> {
+        let local = self.local(name);
+        let _folders = local.folders.write().await;
+        let (needs, placement) = self.placed(name)?;
+        if self.held_files(&needs).is_none() {
+            *local.copy_state.lock() = Default::default();
+        }
+        if let Some(files) = &needs.files
+            && needs.is_carried()
+            && !placement.runs_on(self.own)
+        {
+            if self.is_handing_over(files) {
+                return Ok(false);
+            }
+            if !self.upstreams.processes(name).are_running() {
+                self.discard_homes(name, files.began_from.clone()).await?;
+            }
+        }
+        Ok(true)
+    }
+}

@@ -1,0 +1,147 @@
+//! After a failover from a copy that was made during a call: back to the last one made between calls.
+
+use std::path::Path;
+use std::time::Duration;
+
+use rustix::fs::{CWD, RenameFlags, renameat_with};
+use troupe_protocol::api::Severity;
+use troupe_protocol::server::ServerName;
+use troupe_runtime::Deadline;
+use troupe_store::files::sync_folder;
+use troupe_store::replicated::WRITE_WITHIN;
+
+use super::folders::Folders;
+use super::index::{ArchiveReader, HomeVersion, HomeVersions};
+use super::{archive, in_background};
+use crate::error::PlacementError;
+use crate::record::{CopyLayout, HomeCopy, Revertible};
+use crate::shared::{Shared, now};
+use crate::wire::Question;
+
+const REVERTIBLE_FOR: Duration = Duration::from_hours(7 * 24);
+
+/// A copy in which a home was taken during a call.
+pub(super) struct CopyDuringCall {
+    /// Absent if no such home has a version between calls.
+    pub revertible: Option<Revertible>,
+}
+
+impl CopyDuringCall {
+    /// What the event of the failover adds.
+    pub fn advice(&self, name: &ServerName) -> String {
+        let risk = "That copy was made during a call, so a file may be half written.";
+        match &self.revertible {
+            Some(revertible) => format!(
+                "{risk} To go back to the last copy made between calls, at {}, run `troupe server revert-files {name}`.",
+                revertible.taken_at
+            ),
+            None => format!("{risk} There is no copy from before that call."),
+        }
+    }
+}
+
+impl Shared {
+    /// For a copy on this node; `None` if all its homes were taken between calls.
+    pub(super) async fn during_call(
+        &self,
+        copy: &HomeCopy,
+    ) -> Result<Option<CopyDuringCall>, PlacementError> {
+        if copy.layout == CopyLayout::Archive {
+            return Ok(None);
+        }
+        let index = self.read_index(copy).await?;
+        if index.homes.values().all(|home| home.during_call.is_none()) {
+            return Ok(None);
+        }
+        let safer = index.homes.values().filter_map(HomeVersions::safer);
+        let oldest = safer.map(|version| version.taken_at).min();
+        let revertible = oldest.map(|taken_at| Revertible {
+            copy: copy.id.clone(),
+            taken_at,
+            until: now().plus(REVERTIBLE_FOR),
+        });
+        Ok(Some(CopyDuringCall { revertible }))
+    }
+
+    /// See [`PlacementHandle::revert_files`](crate::PlacementHandle::revert_files).
+    pub async fn revert_files(&self, name: &ServerName) -> Result<(), PlacementError> {
+        self.files.linearize(Deadline::within(WRITE_WITHIN)).await?;
+        let files = self.needs(name).and_then(|needs| needs.files);
+        let files = files.filter(|files| files.revertible_to().is_some());
+        let files = files.ok_or_else(|| PlacementError::NothingToRevert(name.clone()))?;
+        self.ask::<()>(files.holder, Question::Revert(name.clone()))
+            .await?;
+        self.files.linearize(Deadline::within(WRITE_WITHIN)).await?;
+        Ok(())
+    }
+
+    /// On the holder. Only the homes that were copied during a call are replaced.
+    pub async fn revert_here(&self, name: &ServerName) -> Result<(), PlacementError> {
+        let local = self.local(name);
+        let _folders = local.folders.write().await;
+        let (needs, _) = self.placed(name)?;
+        let files = self.held_files(&needs).filter(|_| self.is_here(name));
+        let files = files.ok_or(PlacementError::NotHere)?;
+        let nothing = || PlacementError::NothingToRevert(name.clone());
+        // No copy is recorded meanwhile, so the record stays as it is read here.
+        let state = self.copy_state(name, files.claims);
+        let _publishing = state.publishing.lock().await;
+        let before = self.files.get(&needs.key())?.ok_or_else(nothing)?;
+        let taken_at = before.revertible_to().ok_or_else(nothing)?;
+        let index = self.recorded_index(&before).await?;
+        let mut index = index.ok_or(PlacementError::Damaged)?;
+        let folders = self.folders(name)?;
+        let present = folders.home_names()?;
+        index
+            .homes
+            .retain(|home, versions| versions.before_failover.is_some() && present.contains(home));
+        if index.homes.is_empty() {
+            return Err(nothing());
+        }
+        let homes: Vec<String> = index.homes.keys().cloned().collect();
+        let versions = index.homes.into_values();
+        let versions: Vec<HomeVersion> = versions.filter_map(|home| home.before_failover).collect();
+
+        let blobs = self.blobs.clone();
+        let unpacked = folders.temporary()?;
+        let unpacked = in_background(move || {
+            blobs.check_space(versions.iter().map(|version| version.bytes).sum())?;
+            archive::unpack(ArchiveReader::of(&blobs, &versions)?, unpacked.path())?;
+            Ok(unpacked)
+        })
+        .await?;
+        let processes = self.upstreams.processes(name);
+        processes.kill().await;
+        let place = exchange(&folders, unpacked.path(), &homes)?;
+        // One may have been starting meanwhile.
+        processes.kill().await;
+
+        let mut after = before.clone();
+        after.revertible = None;
+        after.claims += 1;
+        let node = self.cluster.name_of(self.own);
+        let text = format!(
+            "{name} is back at its files of {taken_at}. The files that they replace were set aside in {place} on {node}."
+        );
+        self.write_files(
+            &needs.key(),
+            Some(&before),
+            &after,
+            Some((name, Severity::Warning, text)),
+        )
+        .await
+    }
+}
+
+/// Swaps homes with those in `unpacked`, each in one step, so that no crash leaves a home missing. Returns where the former ones are.
+fn exchange(folders: &Folders, unpacked: &Path, homes: &[String]) -> Result<String, PlacementError> {
+    let (set_aside, place) = folders.set_aside(unpacked)?;
+    for home in homes {
+        let current = folders.homes().join(home);
+        renameat_with(CWD, set_aside.join(home), CWD, current, RenameFlags::EXCHANGE)
+            .map_err(std::io::Error::from)?;
+    }
+    sync_folder(&set_aside)?;
+    sync_folder(&folders.homes())?;
+    Ok(place)
+}

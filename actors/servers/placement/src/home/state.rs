@@ -1,0 +1,130 @@
+//! What the holder remembers of a server's homes. Cached: without it, the holder reads them again, and sends what has changed.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use parking_lot::Mutex;
+use tokio::time::Instant;
+use troupe_protocol::id::NodeId;
+use troupe_protocol::server::ServerName;
+use troupe_protocol::time::Timestamp;
+use troupe_store::BlobId;
+
+use super::chunks::SegmentCache;
+use super::index::{CopyIndex, HomeVersions};
+use crate::error::PlacementError;
+use crate::record::HomeCopy;
+use crate::shared::Shared;
+
+/// Holds for one claim, because another claim may have replaced the homes.
+#[derive(Default)]
+pub(crate) struct CopyState {
+    claims: u64,
+    homes: Mutex<BTreeMap<String, Arc<HomeState>>>,
+    pub(super) publishing: tokio::sync::Mutex<Publishing>,
+}
+
+/// The writing of copies into the server's record.
+#[derive(Default)]
+pub(super) struct Publishing {
+    /// The latest copy of this claim, and what is in it.
+    pub latest: Option<(HomeCopy, CopyIndex)>,
+    pub not_before: Option<Instant>,
+    pub failure: Option<Failure>,
+}
+
+#[derive(Default)]
+pub(super) struct HomeState {
+    /// Held while the home is read.
+    pub cache: tokio::sync::Mutex<SegmentCache>,
+    /// Held from the look for changes until the second node has them.
+    pub copying: tokio::sync::Mutex<()>,
+    pub status: Mutex<HomeStatus>,
+}
+
+#[derive(Default)]
+pub(super) struct HomeStatus {
+    /// The versions of this claim, which have reached the second node. Their chunks stay on this node, also while no record names them.
+    pub versions: HomeVersions,
+    /// The stamp of the newest version, if an equal one proves that nothing has changed.
+    pub stamp: Option<u64>,
+    /// The last time at which the newest version was known to be current.
+    pub current_at: Option<Timestamp>,
+    pub bytes: u64,
+    pub last_look: Option<Look>,
+    pub failure: Option<Failure>,
+}
+
+/// A look for changes.
+#[derive(Clone, Copy)]
+pub(super) struct Look {
+    pub began: Instant,
+    pub next_not_before: Instant,
+    pub second: Option<NodeId>,
+    /// Whether a process may have changed the home since the look began, or the look has left work.
+    pub needs_repeat: bool,
+}
+
+pub(super) struct Failure {
+    pub since: Instant,
+    pub reason: String,
+}
+
+impl Failure {
+    /// Keeps the time of the first failure in a row.
+    pub fn note<T>(failure: &mut Option<Self>, outcome: &Result<T, PlacementError>) {
+        let since = failure.take().map_or_else(Instant::now, |failure| failure.since);
+        if let Err(error) = outcome {
+            let reason = error.to_string();
+            *failure = Some(Self { since, reason });
+        }
+    }
+}
+
+impl CopyState {
+    /// The states of these homes. Those of other homes are forgotten.
+    pub(super) fn of_homes(&self, names: Vec<String>) -> BTreeMap<String, Arc<HomeState>> {
+        let mut homes = self.homes.lock();
+        let mut earlier = std::mem::take(&mut *homes);
+        for name in names {
+            let state = earlier.remove(&name).unwrap_or_default();
+            homes.insert(name, state);
+        }
+        homes.clone()
+    }
+
+    pub(super) fn of_home(&self, name: &str) -> Option<Arc<HomeState>> {
+        self.homes.lock().get(name).cloned()
+    }
+
+    /// The lists of the versions of all homes.
+    pub(super) fn lists(&self) -> Vec<BlobId> {
+        let mut lists = Vec::new();
+        for home in self.homes.lock().values() {
+            lists.extend(home.status.lock().versions.lists());
+        }
+        lists
+    }
+
+    /// The size of all homes at their latest looks.
+    pub(super) fn bytes(&self) -> u64 {
+        let homes = self.homes.lock();
+        let sizes = homes.values().map(|home| home.status.lock().bytes);
+        sizes.fold(0, u64::saturating_add)
+    }
+}
+
+impl Shared {
+    /// The state for the claim with this number.
+    pub(super) fn copy_state(&self, name: &ServerName, claims: u64) -> Arc<CopyState> {
+        let local = self.local(name);
+        let mut state = local.copy_state.lock();
+        if state.claims != claims {
+            *state = Arc::new(CopyState {
+                claims,
+                ..CopyState::default()
+            });
+        }
+        Arc::clone(&state)
+    }
+}

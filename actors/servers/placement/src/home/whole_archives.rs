@@ -1,0 +1,94 @@
+//! Copies as release 0.4 makes and fetches them: one archive of all homes, which travels in pieces over the link.
+
+use std::fs::File;
+use std::io::SeekFrom;
+use std::path::Path;
+
+use futures::StreamExt;
+use tokio::io::{AsyncReadExt, AsyncSeekExt, AsyncWriteExt};
+use troupe_protocol::id::NodeId;
+use troupe_protocol::server::ServerName;
+use troupe_store::BlobId;
+
+use super::folders::{renew, unfinished_in};
+use super::in_background;
+use crate::error::PlacementError;
+use crate::record::HomeCopy;
+use crate::shared::Shared;
+
+const PIECE_BYTES: usize = 192 * 1024;
+/// Pieces under way at the same time, so that a distant node is hardly slower than a near one.
+const PIECES_AT_ONCE: usize = 16;
+
+impl Shared {
+    /// A piece of an archive on this node.
+    pub async fn read_piece(
+        &self,
+        server: &ServerName,
+        id: &BlobId,
+        offset: u64,
+    ) -> Result<Vec<u8>, PlacementError> {
+        let mut file = tokio::fs::File::open(self.folders(server)?.archive(id)).await?;
+        file.seek(SeekFrom::Start(offset)).await?;
+        let mut piece = Vec::with_capacity(PIECE_BYTES);
+        file.take(PIECE_BYTES as u64).read_to_end(&mut piece).await?;
+        Ok(piece)
+    }
+
+    /// Gets an archive from any node that has it.
+    pub(super) async fn fetch_archive(
+        &self,
+        server: &ServerName,
+        copy: &HomeCopy,
+    ) -> Result<(), PlacementError> {
+        let to = self.folders(server)?.archive(&copy.id);
+        // A power cut may have damaged this node's own.
+        if id_of(&to).await.is_ok_and(|id| id == copy.id) && renew(&to).is_ok() {
+            return Ok(());
+        }
+        self.blobs.check_space(copy.bytes)?;
+        let membership = self.cluster.membership();
+        let mut error = PlacementError::FilesAway {
+            server: server.clone(),
+            node: self.names_of(&copy.nodes),
+        };
+        for node in copy.nodes.iter().copied() {
+            if node != self.own && membership.is_alive(node) {
+                match self.fetch_from(node, server, copy, &to).await {
+                    Ok(()) => return Ok(()),
+                    Err(failure) => error = failure,
+                }
+            }
+        }
+        Err(error)
+    }
+
+    async fn fetch_from(
+        &self,
+        node: NodeId,
+        server: &ServerName,
+        copy: &HomeCopy,
+        to: &Path,
+    ) -> Result<(), PlacementError> {
+        let (file, unfinished) = unfinished_in(to.parent().unwrap_or(to))?.into_parts();
+        let mut file = tokio::fs::File::from_std(file);
+        let offsets = futures::stream::iter((0..copy.bytes).step_by(PIECE_BYTES));
+        let pieces = offsets.map(|offset| self.piece_of(node, server, &copy.id, offset));
+        let mut pieces = pieces.buffered(PIECES_AT_ONCE);
+        while let Some(piece) = pieces.next().await {
+            file.write_all(&piece?).await?;
+        }
+        file.flush().await?;
+        file.sync_all().await?;
+        if id_of(&unfinished).await? != copy.id {
+            return Err(PlacementError::Damaged);
+        }
+        unfinished.persist(to).map_err(|failure| failure.error)?;
+        Ok(troupe_store::files::sync_folder(to.parent().unwrap_or(to))?)
+    }
+}
+
+async fn id_of(archive: &Path) -> Result<BlobId, PlacementError> {
+    let path = archive.to_owned();
+    in_background(move || Ok(BlobId::of_reader(File::open(path)?)?)).await
+}
