@@ -19,8 +19,11 @@ use troupe_store::{BlobId, StoreError};
 
 use crate::{BlobError, BlobOwner, BlobService};
 
-/// The pause after a sweep. Requests that arrive meanwhile share the next one.
-const PAUSE: Duration = Duration::from_secs(3);
+/// The shortest pause after a sweep. Requests that arrive meanwhile share the next one.
+const PAUSE_MIN: Duration = Duration::from_secs(3);
+const PAUSE_MAX: Duration = Duration::from_secs(20);
+/// A home that keeps changing keeps asking for sweeps, and each lists all files. So a pause is this many times as long as its sweep.
+const PAUSE_FACTOR: u32 = 20;
 /// The pause after a failure that needs an operator.
 const FAILED_PAUSE: Duration = Duration::from_secs(60);
 
@@ -112,8 +115,11 @@ impl BlobService {
     async fn keep_sweeping(self) {
         let mut last_failure = None;
         loop {
+            let began = Instant::now();
+            let mut pause = PAUSE_MIN;
             let next_at = match self.sweep().await {
                 Ok(_) => {
+                    pause = (began.elapsed() * PAUSE_FACTOR).clamp(PAUSE_MIN, PAUSE_MAX);
                     last_failure = None;
                     self.0.usage.lock().expected.values().min().copied()
                 }
@@ -130,7 +136,7 @@ impl BlobService {
                     Some(Instant::now() + FAILED_PAUSE)
                 }
             };
-            sleep(PAUSE).await;
+            sleep(pause).await;
             let requested = self.0.usage.sweep_due.notified();
             match next_at {
                 Some(next_at) => timeout_at(next_at, requested).await.unwrap_or_default(),
