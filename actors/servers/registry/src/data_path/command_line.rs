@@ -179,8 +179,7 @@ impl CommandLine {
     fn is_data(&self, name_words: &[&str], text: &str) -> bool {
         let path = Path::new(text);
         let is_device = path.starts_with("/dev") && !path.starts_with("/dev/shm");
-        // Only a shell knows the value of `$NAME`.
-        if text.is_empty() || text.starts_with('$') || is_device {
+        if text.is_empty() || is_device {
             return false;
         }
         let mut here = None;
@@ -208,6 +207,10 @@ impl CommandLine {
             let top_folder: PathBuf = path.components().take(2).collect();
             let is_meant = last_word.is_empty() || (last_word != "path" && has(PATH_WORDS, last_word));
             return top_folder.exists() || is_meant || name_words.iter().any(|word| has("data db", word));
+        }
+        // Only a shell knows the value of `$NAME`, but `$NAME/a` is a path.
+        if text.starts_with('$') {
+            return text.contains('/');
         }
         if is_relative(text) || text == "~" || text.starts_with("~/") {
             return true;
