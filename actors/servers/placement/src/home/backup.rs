@@ -13,7 +13,7 @@ use troupe_runtime::Deadline;
 use troupe_store::BlobId;
 
 use super::archive::homes_in;
-use super::chunks::chunks_of;
+use super::chunker::chunks_of;
 use super::folders::{Folders, link};
 use super::in_background;
 use super::index::{CopyIndex, HomeVersion, HomeVersions, write_list};

@@ -1,51 +1,33 @@
 //! The archive of one home in chunks, of which a change replaces few. All of this blocks.
 //!
 //! The archive is divided into segments: a large file, or a run of small entries. A segment whose entries are unchanged is not read
-//! again. One that is read is cut where its content says (FastCDC), so that an insertion does not shift the later chunks.
+//! again.
 
 use std::collections::{HashMap, HashSet};
 use std::hash::{DefaultHasher, Hash, Hasher};
-use std::io::{self, Read, Write};
 use std::os::unix::fs::MetadataExt;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
-use fastcdc::v2020::FastCDC;
-use troupe_blobs::{BlobBatch, BlobError};
 use troupe_store::BlobId;
 
 use super::archive::{Entry, Listing, stamp_of};
+use super::chunker::{Chunk, ChunkStore, Chunker, KnownChunks};
 use crate::error::PlacementError;
 
-const CHUNK_BYTES_MIN: usize = 32 * 1024;
-pub(super) const CHUNK_BYTES_AVERAGE: usize = 128 * 1024;
-const CHUNK_BYTES_MAX: usize = 256 * 1024;
-const READ_AT_ONCE_BYTES: u64 = 1024 * 1024;
 /// The average size of a run, and the size from which a file is a segment by itself.
 const SEGMENT_BYTES: u64 = 128 * 1024;
 /// Longer than a tick of the clock that gives files their times. Two changes within a tick may give a file the same time.
 pub(super) const CLOCK_TICK: Duration = Duration::from_millis(11);
 
-/// Stores the chunks.
-pub(super) trait ChunkStore {
-    fn add(&mut self, content: &[u8]) -> Result<BlobId, BlobError>;
-
-    /// Whether a chunk that was added earlier is still there. If so, it stays.
-    fn reuse(&mut self, id: &BlobId) -> bool;
-}
-
-impl ChunkStore for BlobBatch {
-    fn add(&mut self, content: &[u8]) -> Result<BlobId, BlobError> {
-        BlobBatch::add(self, content)
-    }
-
-    fn reuse(&mut self, id: &BlobId) -> bool {
-        BlobBatch::reuse(self, id)
-    }
-}
-
 /// The chunks of the segments that were read last, by the stamps of their entries.
 #[derive(Default)]
-pub(super) struct SegmentCache(HashMap<u64, Vec<BlobId>>);
+pub(super) struct SegmentCache(HashMap<u64, CachedSegment>);
+
+struct CachedSegment {
+    chunks: Vec<Chunk>,
+    /// Whether an equal stamp proves that the segment is unchanged.
+    is_reliable: bool,
+}
 
 /// A home as it was listed.
 pub(super) struct Scan<'a> {
@@ -63,29 +45,36 @@ impl Scan<'_> {
         cache: &mut SegmentCache,
         store: &mut impl ChunkStore,
     ) -> Result<Vec<BlobId>, PlacementError> {
-        let mut earlier = std::mem::take(&mut cache.0);
-        let mut chunks = Vec::new();
+        let earlier = std::mem::take(&mut cache.0);
+        let mut known = KnownChunks::default();
+        for segment in earlier.values() {
+            known.add(&segment.chunks);
+        }
+        let mut ids = Vec::new();
         let mut failure = None;
         for segment in segments_of(&self.listing.entries) {
             let stamp = stamp_of(segment);
             let is_reliable = segment.iter().all(|entry| self.shows_changes(entry));
-            let read = match earlier.remove(&stamp) {
-                Some(known) if is_reliable && known.iter().all(|id| store.reuse(id)) => Ok(known),
-                _ => self.read(segment, store),
+            let unchanged = earlier
+                .get(&stamp)
+                .filter(|cached| cached.is_reliable && is_reliable);
+            let read = match unchanged {
+                Some(cached) if cached.chunks.iter().all(|chunk| store.reuse(&chunk.id)) => {
+                    Ok(cached.chunks.clone())
+                }
+                _ => self.read(segment, &known, store),
             };
             match read {
-                Ok(read) => {
-                    chunks.extend_from_slice(&read);
-                    if is_reliable {
-                        cache.0.insert(stamp, read);
-                    }
+                Ok(chunks) => {
+                    ids.extend(chunks.iter().map(|chunk| chunk.id.clone()));
+                    cache.0.insert(stamp, CachedSegment { chunks, is_reliable });
                 }
                 // The server may have removed the file just now.
                 Err(PlacementError::Io(error)) => failure = Some(error),
                 Err(error) => return Err(error),
             }
         }
-        failure.map_or(Ok(chunks), |error| Err(error.into()))
+        failure.map_or(Ok(ids), |error| Err(error.into()))
     }
 
     /// Whether any change after the listing gives the entry another stamp.
@@ -102,8 +91,13 @@ impl Scan<'_> {
         self.listing.entries.iter().all(|entry| self.shows_changes(entry))
     }
 
-    fn read(&self, segment: &[Entry], store: &mut impl ChunkStore) -> Result<Vec<BlobId>, PlacementError> {
-        let mut archive = tar::Builder::new(Chunker::default());
+    fn read(
+        &self,
+        segment: &[Entry],
+        known: &KnownChunks<'_>,
+        store: &mut impl ChunkStore,
+    ) -> Result<Vec<Chunk>, PlacementError> {
+        let mut archive = tar::Builder::new(Chunker::new(known));
         for entry in segment {
             let content = self.listing.begin_entry(entry, &mut archive)?;
             let chunker = archive.get_mut();
@@ -115,21 +109,8 @@ impl Scan<'_> {
                 chunker.read(content, store)?;
             }
         }
-        let chunker = archive.get_mut();
-        chunker.cut_all(store)?;
-        Ok(std::mem::take(&mut chunker.chunks))
+        Ok(archive.get_mut().finish(store)?)
     }
-}
-
-/// The chunks of any bytes.
-pub(super) fn chunks_of(
-    content: impl Read,
-    store: &mut impl ChunkStore,
-) -> Result<Vec<BlobId>, PlacementError> {
-    let mut chunker = Chunker::default();
-    chunker.read(content, store)?;
-    chunker.cut_all(store)?;
-    Ok(chunker.chunks)
 }
 
 fn is_large(entry: &Entry) -> bool {
@@ -145,60 +126,15 @@ fn segments_of(entries: &[Entry]) -> impl Iterator<Item = &[Entry]> {
     })
 }
 
-#[derive(Default)]
-struct Chunker {
-    /// The bytes after the last chunk.
-    rest: Vec<u8>,
-    chunks: Vec<BlobId>,
-}
-
-impl Chunker {
-    fn read(&mut self, mut content: impl Read, store: &mut impl ChunkStore) -> Result<(), PlacementError> {
-        while (&mut content)
-            .take(READ_AT_ONCE_BYTES)
-            .read_to_end(&mut self.rest)?
-            > 0
-        {
-            // The end of a chunk is certain only when the longest possible one has been read.
-            self.cut_down_to(CHUNK_BYTES_MAX, store)?;
-        }
-        Ok(())
-    }
-
-    fn cut_all(&mut self, store: &mut impl ChunkStore) -> Result<(), BlobError> {
-        self.cut_down_to(0, store)
-    }
-
-    fn cut_down_to(&mut self, rest_bytes_max: usize, store: &mut impl ChunkStore) -> Result<(), BlobError> {
-        let cutter = FastCDC::new(&self.rest, CHUNK_BYTES_MIN, CHUNK_BYTES_AVERAGE, CHUNK_BYTES_MAX);
-        let mut start = 0;
-        while self.rest.len() - start > rest_bytes_max {
-            let (_, end) = cutter.cut(start, self.rest.len() - start);
-            self.chunks.push(store.add(&self.rest[start..end])?);
-            start = end;
-        }
-        self.rest.drain(..start);
-        Ok(())
-    }
-}
-
-impl Write for Chunker {
-    fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
-        self.rest.write(bytes)
-    }
-
-    fn flush(&mut self) -> io::Result<()> {
-        Ok(())
-    }
-}
-
 #[cfg(all(test, target_os = "linux"))]
 mod tests {
     #![allow(clippy::unwrap_used)]
-    use std::fs;
+    use std::os::unix::fs::FileExt;
     use std::path::PathBuf;
+    use std::{fs, io};
 
     use sha2::{Digest, Sha256};
+    use troupe_blobs::BlobError;
 
     use super::super::archive::END;
     use super::*;
@@ -208,17 +144,14 @@ mod tests {
     #[derive(Default)]
     struct Memory {
         chunks: HashMap<BlobId, Vec<u8>>,
-        read_bytes: usize,
-        new_bytes: usize,
+        added_bytes: usize,
     }
 
     impl ChunkStore for Memory {
         fn add(&mut self, content: &[u8]) -> Result<BlobId, BlobError> {
             let id = BlobId::of(content);
-            self.read_bytes += content.len();
-            if self.chunks.insert(id.clone(), content.to_vec()).is_none() {
-                self.new_bytes += content.len();
-            }
+            self.added_bytes += content.len();
+            self.chunks.insert(id.clone(), content.to_vec());
             Ok(id)
         }
 
@@ -260,22 +193,34 @@ mod tests {
             self.root.path().join(HOME).join("home").join(name)
         }
 
+        fn list(&self) -> Listing {
+            Listing::of_home(self.root.path(), HOME, u64::MAX).unwrap()
+        }
+
+        fn copy(&mut self) -> Vec<BlobId> {
+            self.copy_as_listed(&self.list())
+        }
+
         /// Copies the home, and checks that the chunks are its archive.
-        fn copy(&mut self) {
-            self.store.read_bytes = 0;
-            self.store.new_bytes = 0;
+        fn copy_as_listed(&mut self, listing: &Listing) -> Vec<BlobId> {
+            let ids = self.scan(listing);
+            let mut archive = Vec::new();
+            for id in &ids {
+                archive.extend_from_slice(&self.store.chunks[id]);
+            }
+            archive.extend_from_slice(&END);
+            assert_eq!(BlobId::of(&archive), listing.pack(io::sink()).unwrap());
+            ids
+        }
+
+        fn scan(&mut self, listing: &Listing) -> Vec<BlobId> {
+            self.store.added_bytes = 0;
             let scan = Scan {
-                listing: &Listing::of_home(self.root.path(), HOME, u64::MAX).unwrap(),
+                listing,
                 listed_at: SystemTime::now() + CLOCK_TICK,
                 mapped_inodes: &self.mapped_inodes,
             };
-            let mut archive = Vec::new();
-            for id in scan.chunks(&mut self.cache, &mut self.store).unwrap() {
-                archive.extend_from_slice(&self.store.chunks[&id]);
-            }
-            archive.extend_from_slice(&END);
-            let whole = Listing::of(self.root.path(), u64::MAX).unwrap();
-            assert_eq!(BlobId::of(&archive), whole.pack(io::sink()).unwrap());
+            scan.chunks(&mut self.cache, &mut self.store).unwrap()
         }
     }
 
@@ -286,33 +231,39 @@ mod tests {
         for at in [content.len(), 1_000_000, 0] {
             content.splice(at..at, *b"one more line\n");
             fs::write(home.file("large"), &content).unwrap();
-            home.copy();
-            assert!((1..600_000).contains(&home.store.new_bytes), "at {at}");
+            let chunks = home.copy();
+            assert!((1..600_000).contains(&home.store.added_bytes), "at {at}");
+            home.cache = SegmentCache::default();
+            assert_eq!(home.copy(), chunks, "a restarted node cuts at the same places");
         }
     }
 
     #[test]
     fn only_changed_segments_are_read_again() {
         let mut home = Home::new();
-        home.copy();
-        assert_eq!(home.store.read_bytes, 0);
         fs::write(home.file("note-250b"), "new").unwrap();
         fs::remove_file(home.file("note-7")).unwrap();
-        home.copy();
-        assert!((1..1_000_000).contains(&home.store.read_bytes));
+        let chunks = home.copy();
+        assert!((1..1_000_000).contains(&home.store.added_bytes));
+
+        let listing = home.list();
+        fs::remove_dir_all(home.file("")).unwrap();
+        assert_eq!(home.scan(&listing), chunks, "no file is opened");
     }
 
     #[test]
     fn a_mapped_file_and_a_lost_chunk_are_read_again() {
         let mut home = Home::new();
-        home.mapped_inodes
-            .insert(fs::metadata(home.file("large")).unwrap().ino());
-        home.copy();
-        assert!(home.store.read_bytes >= 8_000_000);
+        // A write through memory leaves the listing as it is.
+        let listing = home.list();
+        let large = fs::File::options().write(true).open(home.file("large")).unwrap();
+        home.mapped_inodes.insert(large.metadata().unwrap().ino());
+        large.write_all_at(b"while mapped", 3_000_000).unwrap();
+        home.copy_as_listed(&listing);
+        large.write_all_at(b"before the mapping ends", 5_000_000).unwrap();
         home.mapped_inodes.clear();
-        home.copy();
-        assert!(home.store.read_bytes >= 8_000_000, "once more after the mapping");
+        home.copy_as_listed(&listing);
         home.store.chunks.clear();
-        home.copy();
+        home.copy_as_listed(&listing);
     }
 }

@@ -13,7 +13,7 @@ use troupe_protocol::time::Timestamp;
 
 use super::archive::Listing;
 use super::capture::{Capture, PAUSE_MAX, Patience};
-use super::chunks::CHUNK_BYTES_AVERAGE;
+use super::chunker::CHUNK_BYTES_AVERAGE;
 use super::in_background;
 use super::index::{CopyIndex, HomeVersion, HomeVersions, read_list};
 use super::state::{CopyState, Failure, HomeState, Look, Publishing};

@@ -6,7 +6,8 @@
 //! last copy from the holder, or else goes on from the newest one, with a warning.
 //!
 //! # Layout
-//! - `archive`: a folder as a tar archive; `chunks`: that archive in chunks; `index`: the list of all homes in a copy
+//! - `archive`: a folder as a tar archive; `chunks`: that archive in chunks, which `chunker` cuts
+//! - `index`: the list of all homes in a copy
 //! - `folders`: where a node keeps homes, and names the copies that it needs; `state`: what the holder remembers
 //! - `capture`: one home at one moment; `copy`: the regular copies; `handover`: a copy for a move or a backup, and what is removed then
 //! - `transfer`: a copy between nodes; `whole_archives`: the same with nodes of release 0.4
@@ -17,6 +18,7 @@ mod acquire;
 mod archive;
 mod backup;
 mod capture;
+mod chunker;
 mod chunks;
 mod copy;
 mod erase;
