@@ -11,11 +11,12 @@
 //! - `needs`: what a server asks of its nodes; `record`: who has its files; `plan`: the decisions. All pure
 //! - `planner`: the leader's loop; `keeper`: each node's loop; `moves`: planned moves
 //! - `wire`: what nodes ask each other; `peers`: their answers
-//! - `home`: private home folders: copied, taken over, set aside, backed up
+//! - `home`: private home folders: copied, taken over, set aside, backed up; `copies`: what such a copy consists of
 //! - `report`: what people see; `shared`: what all of these use; `error`
 //!
 //! State: replicated (placements; tree `server_files`), from cluster format 4 on. The files are local, with a copy on a second node.
 
+mod copies;
 mod error;
 mod home;
 mod keeper;

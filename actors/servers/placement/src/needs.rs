@@ -37,7 +37,7 @@ pub(crate) enum LocalFiles {
     WritePath,
     #[error("its {0} names a file or folder of that node")]
     Named(String),
-    #[error("it has written to the disk of that node during a call, or shortly after one")]
+    #[error("it has written to the disk of that node during a call")]
     Written,
     #[error("its private home folder is larger than upstream.home_bytes_max")]
     TooLarge,

@@ -21,8 +21,8 @@ use troupe_runtime::Deadline;
 use troupe_store::replicated::WRITE_WITHIN;
 use troupe_store::{RecordBatch, ReplicatedTree, Store};
 
+use crate::copies::state::CopyState;
 use crate::error::PlacementError;
-use crate::home::CopyState;
 use crate::needs::{HomesInUse, Needs};
 use crate::record::{FilesRecord, open_trees};
 
@@ -96,6 +96,16 @@ impl Shared {
 
     pub fn local(&self, name: &ServerName) -> Arc<LocalServer> {
         Arc::clone(self.local.lock().entry(name.clone()).or_default())
+    }
+
+    /// The state for the claim with this number.
+    pub fn copy_state(&self, name: &ServerName, claims: u64) -> Arc<CopyState> {
+        let local = self.local(name);
+        let mut state = local.copy_state.lock();
+        if state.claims != claims {
+            *state = Arc::new(CopyState::of_claim(claims));
+        }
+        Arc::clone(&state)
     }
 
     pub fn local_servers(&self) -> Vec<Arc<LocalServer>> {

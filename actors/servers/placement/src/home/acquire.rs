@@ -14,8 +14,9 @@ use troupe_runtime::Deadline;
 use troupe_store::BlobId;
 use troupe_store::replicated::WRITE_WITHIN;
 
+use super::in_background;
 use super::transfer::open_archive;
-use super::{archive, in_background};
+use crate::copies::archive;
 use crate::error::PlacementError;
 use crate::needs::{HomesInUse, Needs};
 use crate::record::{FilesRecord, HomeCopy};

@@ -12,12 +12,12 @@ use troupe_protocol::time::Timestamp;
 use troupe_runtime::Deadline;
 use troupe_store::BlobId;
 
-use super::archive::homes_in;
-use super::chunker::chunks_of;
 use super::folders::{Folders, link};
 use super::in_background;
-use super::index::{CopyIndex, HomeVersion, HomeVersions, write_list};
 use super::transfer::write_archive;
+use crate::copies::archive::homes_in;
+use crate::copies::chunker::chunks_of;
+use crate::copies::index::{CopyIndex, HomeVersion, HomeVersions, write_list};
 use crate::error::PlacementError;
 use crate::needs::Needs;
 use crate::record::{CopyLayout, FilesRecord, HomeCopy, key_of};

@@ -11,11 +11,11 @@ use troupe_protocol::server::ServerName;
 use troupe_protocol::time::Timestamp;
 use troupe_store::BlobId;
 
-use super::archive::Listing;
-use super::chunks::{CLOCK_TICK, Scan, SegmentCache};
 use super::in_background;
-use super::index::{HomeVersion, write_list};
-use super::state::HomeState;
+use crate::copies::archive::Listing;
+use crate::copies::chunks::{CLOCK_TICK, Scan, SegmentCache};
+use crate::copies::index::{HomeVersion, write_list};
+use crate::copies::state::HomeState;
 use crate::error::PlacementError;
 use crate::shared::{Shared, now};
 

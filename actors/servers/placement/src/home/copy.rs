@@ -11,12 +11,12 @@ use troupe_protocol::server::ServerName;
 use troupe_protocol::text::shortened;
 use troupe_protocol::time::Timestamp;
 
-use super::archive::Listing;
 use super::capture::{Capture, PAUSE_MAX, Patience};
-use super::chunker::CHUNK_BYTES_AVERAGE;
 use super::in_background;
-use super::index::{CopyIndex, HomeVersion, HomeVersions, read_list};
-use super::state::{CopyState, Failure, HomeState, Look, Publishing};
+use crate::copies::archive::Listing;
+use crate::copies::chunker::CHUNK_BYTES_AVERAGE;
+use crate::copies::index::{CopyIndex, HomeVersion, HomeVersions, read_list};
+use crate::copies::state::{CopyState, Failure, HomeState, Look, Publishing};
 use crate::error::PlacementError;
 use crate::needs::Needs;
 use crate::record::{CopyLayout, FilesRecord, HomeCopy, Trouble};

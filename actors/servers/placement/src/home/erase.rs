@@ -9,10 +9,10 @@ use troupe_blobs::BlobService;
 use troupe_connections::upstream::Owner;
 use troupe_store::BlobId;
 
-use super::archive::homes_in;
 use super::folders::{SET_ASIDE, copies_in, copy_in, entries};
 use super::in_background;
-use super::index::CopyIndex;
+use crate::copies::archive::homes_in;
+use crate::copies::index::CopyIndex;
 use crate::error::PlacementError;
 use crate::needs::Needs;
 use crate::record::{CopyLayout, HomeCopy};

@@ -15,7 +15,7 @@ use troupe_protocol::time::Timestamp;
 use troupe_store::BlobId;
 use troupe_store::files::sync_folder;
 
-use super::archive::Listing;
+use crate::copies::archive::Listing;
 use crate::error::PlacementError;
 use crate::record::{CopyLayout, HomeCopy};
 use crate::shared::{Shared, now};

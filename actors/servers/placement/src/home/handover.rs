@@ -9,8 +9,8 @@ use troupe_protocol::server::ServerName;
 
 use super::capture::Patience;
 use super::in_background;
-use super::index::{CopyIndex, HomeVersion, HomeVersions};
-use super::state::HomeState;
+use crate::copies::index::{CopyIndex, HomeVersion, HomeVersions};
+use crate::copies::state::HomeState;
 use crate::error::PlacementError;
 use crate::needs::Needs;
 use crate::record::{FilesRecord, HomeCopy};

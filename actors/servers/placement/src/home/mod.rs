@@ -6,35 +6,27 @@
 //! last copy from the holder, or else goes on from the newest one, with a warning.
 //!
 //! # Layout
-//! - `archive`: a folder as a tar archive; `chunks`: that archive in chunks, which `chunker` cuts
-//! - `index`: the list of all homes in a copy
-//! - `folders`: where a node keeps homes, and names the copies that it needs; `state`: what the holder remembers
+//! - `folders`: where a node keeps homes, and names the copies that it needs
 //! - `capture`: one home at one moment; `copy`: the regular copies; `handover`: a copy for a move or a backup, and what is removed then
 //! - `transfer`: a copy between nodes; `whole_archives`: the same with nodes of release 0.4
 //! - `acquire`: how a node becomes the holder; `revert`: back to the copy between calls
 //! - `backup`: homes in backups; `expiry`: the end of what removals have set aside; `erase`: the homes of an erased user
 
 mod acquire;
-mod archive;
 mod backup;
 mod capture;
-mod chunker;
-mod chunks;
 mod copy;
 mod erase;
 pub(crate) mod expiry;
 mod folders;
 mod handover;
-mod index;
 mod revert;
-mod state;
 mod transfer;
 mod whole_archives;
 
 use std::io;
 
 pub use backup::{SavedHome, SavedHomes};
-pub(crate) use state::CopyState;
 
 use crate::error::PlacementError;
 

@@ -11,8 +11,9 @@ use troupe_store::files::sync_folder;
 use troupe_store::replicated::WRITE_WITHIN;
 
 use super::folders::Folders;
-use super::index::{ArchiveReader, HomeVersion, HomeVersions};
-use super::{archive, in_background};
+use super::in_background;
+use crate::copies::archive;
+use crate::copies::index::{ArchiveReader, HomeVersion, HomeVersions};
 use crate::error::PlacementError;
 use crate::record::{CopyLayout, HomeCopy, Revertible};
 use crate::shared::{Shared, now};

@@ -11,10 +11,10 @@ use troupe_protocol::server::ServerName;
 use troupe_protocol::time::Timestamp;
 use troupe_store::BlobId;
 
-use super::archive::Digesting;
 use super::folders::{Folders, indexes_in, unfinished_in};
 use super::in_background;
-use super::index::{ArchiveReader, CopyIndex, HomeVersion, read_list};
+use crate::copies::archive::Digesting;
+use crate::copies::index::{ArchiveReader, CopyIndex, HomeVersion, read_list};
 use crate::error::PlacementError;
 use crate::record::{CopyLayout, FilesRecord, HomeCopy};
 use crate::shared::Shared;

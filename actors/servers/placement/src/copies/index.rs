@@ -14,13 +14,13 @@ use crate::error::PlacementError;
 
 /// Stored as JSON.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub(super) struct CopyIndex {
+pub(crate) struct CopyIndex {
     /// By the names of their folders.
     pub homes: BTreeMap<String, HomeVersions>,
 }
 
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub(super) struct HomeVersions {
+pub(crate) struct HomeVersions {
     pub between_calls: Option<HomeVersion>,
     /// Newer than the one between calls.
     pub during_call: Option<HomeVersion>,
@@ -30,7 +30,7 @@ pub(super) struct HomeVersions {
 
 /// A home at one moment.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub(super) struct HomeVersion {
+pub(crate) struct HomeVersion {
     /// A blob with the IDs of the chunks, one in each line.
     pub list: BlobId,
     pub bytes: u64,
@@ -86,12 +86,12 @@ impl CopyIndex {
     }
 }
 
-pub(super) fn write_list(chunks: &[BlobId], batch: &mut BlobBatch) -> Result<BlobId, PlacementError> {
+pub(crate) fn write_list(chunks: &[BlobId], batch: &mut BlobBatch) -> Result<BlobId, PlacementError> {
     let lines: Vec<&str> = chunks.iter().map(BlobId::as_str).collect();
     Ok(batch.add(lines.join("\n").as_bytes())?)
 }
 
-pub(super) fn read_list(blobs: &BlobService, list: &BlobId) -> Result<Vec<BlobId>, PlacementError> {
+pub(crate) fn read_list(blobs: &BlobService, list: &BlobId) -> Result<Vec<BlobId>, PlacementError> {
     let list = read(blobs, list)?;
     let text = String::from_utf8_lossy(&list);
     let chunks: Result<_, _> = text.lines().map(str::parse).collect();
@@ -103,7 +103,7 @@ fn read(blobs: &BlobService, id: &BlobId) -> Result<Bytes, PlacementError> {
 }
 
 /// Reads one archive with some versions of homes.
-pub(super) struct ArchiveReader {
+pub(crate) struct ArchiveReader {
     blobs: BlobService,
     chunks: std::vec::IntoIter<BlobId>,
     current: Cursor<Bytes>,

@@ -13,12 +13,12 @@ use troupe_store::BlobId;
 use crate::error::PlacementError;
 
 const CHUNK_BYTES_MIN: usize = 32 * 1024;
-pub(super) const CHUNK_BYTES_AVERAGE: usize = 128 * 1024;
+pub(crate) const CHUNK_BYTES_AVERAGE: usize = 128 * 1024;
 const CHUNK_BYTES_MAX: usize = 256 * 1024;
 const READ_AT_ONCE_BYTES: u64 = 1024 * 1024;
 
 /// Stores the chunks.
-pub(super) trait ChunkStore {
+pub(crate) trait ChunkStore {
     fn add(&mut self, content: &[u8]) -> Result<BlobId, BlobError>;
 
     /// Whether a chunk that was added earlier is still there. If so, it stays.
@@ -36,7 +36,7 @@ impl ChunkStore for BlobBatch {
 }
 
 #[derive(Clone)]
-pub(super) struct Chunk {
+pub(crate) struct Chunk {
     pub id: BlobId,
     fingerprint: blake3::Hash,
     /// Absent if the end of the input may have decided where the chunk ends.
@@ -45,7 +45,7 @@ pub(super) struct Chunk {
 
 /// Earlier chunks by their fingerprints, each followed by those that came after it.
 #[derive(Default)]
-pub(super) struct KnownChunks<'a>(HashMap<[u8; blake3::OUT_LEN], &'a [Chunk]>);
+pub(crate) struct KnownChunks<'a>(HashMap<[u8; blake3::OUT_LEN], &'a [Chunk]>);
 
 impl<'a> KnownChunks<'a> {
     pub fn add(&mut self, sequence: &'a [Chunk]) {
@@ -64,7 +64,7 @@ impl<'a> KnownChunks<'a> {
 }
 
 /// The IDs of the chunks of any bytes.
-pub(super) fn chunks_of(
+pub(crate) fn chunks_of(
     content: impl Read,
     store: &mut impl ChunkStore,
 ) -> Result<Vec<BlobId>, PlacementError> {
@@ -74,7 +74,7 @@ pub(super) fn chunks_of(
     Ok(chunker.finish(store)?.into_iter().map(|chunk| chunk.id).collect())
 }
 
-pub(super) struct Chunker<'a> {
+pub(crate) struct Chunker<'a> {
     known: &'a KnownChunks<'a>,
     /// The bytes after the last chunk.
     rest: Vec<u8>,

@@ -6,7 +6,6 @@ use std::sync::Arc;
 use parking_lot::Mutex;
 use tokio::time::Instant;
 use troupe_protocol::id::NodeId;
-use troupe_protocol::server::ServerName;
 use troupe_protocol::time::Timestamp;
 use troupe_store::BlobId;
 
@@ -14,19 +13,18 @@ use super::chunks::SegmentCache;
 use super::index::{CopyIndex, HomeVersions};
 use crate::error::PlacementError;
 use crate::record::HomeCopy;
-use crate::shared::Shared;
 
 /// Holds for one claim, because another claim may have replaced the homes.
 #[derive(Default)]
 pub(crate) struct CopyState {
-    claims: u64,
+    pub claims: u64,
     homes: Mutex<BTreeMap<String, Arc<HomeState>>>,
-    pub(super) publishing: tokio::sync::Mutex<Publishing>,
+    pub publishing: tokio::sync::Mutex<Publishing>,
 }
 
 /// The writing of copies into the server's record.
 #[derive(Default)]
-pub(super) struct Publishing {
+pub(crate) struct Publishing {
     /// The latest copy of this claim, and what is in it.
     pub latest: Option<(HomeCopy, CopyIndex)>,
     pub not_before: Option<Instant>,
@@ -34,7 +32,7 @@ pub(super) struct Publishing {
 }
 
 #[derive(Default)]
-pub(super) struct HomeState {
+pub(crate) struct HomeState {
     /// Held while the home is read.
     pub cache: tokio::sync::Mutex<SegmentCache>,
     /// Held from the look for changes until the second node has them.
@@ -43,7 +41,7 @@ pub(super) struct HomeState {
 }
 
 #[derive(Default)]
-pub(super) struct HomeStatus {
+pub(crate) struct HomeStatus {
     /// The versions of this claim, which have reached the second node. Their chunks stay on this node, also while no record names them.
     pub versions: HomeVersions,
     /// The stamp of the newest version, if an equal one proves that nothing has changed.
@@ -57,7 +55,7 @@ pub(super) struct HomeStatus {
 
 /// A look for changes.
 #[derive(Clone, Copy)]
-pub(super) struct Look {
+pub(crate) struct Look {
     pub began: Instant,
     pub next_not_before: Instant,
     pub second: Option<NodeId>,
@@ -65,7 +63,7 @@ pub(super) struct Look {
     pub needs_repeat: bool,
 }
 
-pub(super) struct Failure {
+pub(crate) struct Failure {
     pub since: Instant,
     pub reason: String,
 }
@@ -82,8 +80,15 @@ impl Failure {
 }
 
 impl CopyState {
+    pub fn of_claim(claims: u64) -> Self {
+        Self {
+            claims,
+            ..Self::default()
+        }
+    }
+
     /// The states of these homes. Those of other homes are forgotten.
-    pub(super) fn of_homes(&self, names: Vec<String>) -> BTreeMap<String, Arc<HomeState>> {
+    pub fn of_homes(&self, names: Vec<String>) -> BTreeMap<String, Arc<HomeState>> {
         let mut homes = self.homes.lock();
         let mut earlier = std::mem::take(&mut *homes);
         for name in names {
@@ -93,12 +98,12 @@ impl CopyState {
         homes.clone()
     }
 
-    pub(super) fn of_home(&self, name: &str) -> Option<Arc<HomeState>> {
+    pub fn of_home(&self, name: &str) -> Option<Arc<HomeState>> {
         self.homes.lock().get(name).cloned()
     }
 
     /// The lists of the versions of all homes.
-    pub(super) fn lists(&self) -> Vec<BlobId> {
+    pub fn lists(&self) -> Vec<BlobId> {
         let mut lists = Vec::new();
         for home in self.homes.lock().values() {
             lists.extend(home.status.lock().versions.lists());
@@ -107,24 +112,9 @@ impl CopyState {
     }
 
     /// The size of all homes at their latest looks.
-    pub(super) fn bytes(&self) -> u64 {
+    pub fn bytes(&self) -> u64 {
         let homes = self.homes.lock();
         let sizes = homes.values().map(|home| home.status.lock().bytes);
         sizes.fold(0, u64::saturating_add)
-    }
-}
-
-impl Shared {
-    /// The state for the claim with this number.
-    pub(super) fn copy_state(&self, name: &ServerName, claims: u64) -> Arc<CopyState> {
-        let local = self.local(name);
-        let mut state = local.copy_state.lock();
-        if state.claims != claims {
-            *state = Arc::new(CopyState {
-                claims,
-                ..CopyState::default()
-            });
-        }
-        Arc::clone(&state)
     }
 }

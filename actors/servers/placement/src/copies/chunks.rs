@@ -17,11 +17,11 @@ use crate::error::PlacementError;
 /// The average size of a run, and the size from which a file is a segment by itself.
 const SEGMENT_BYTES: u64 = 128 * 1024;
 /// Longer than a tick of the clock that gives files their times. Two changes within a tick may give a file the same time.
-pub(super) const CLOCK_TICK: Duration = Duration::from_millis(11);
+pub(crate) const CLOCK_TICK: Duration = Duration::from_millis(11);
 
 /// The chunks of the segments that were read last, by the stamps of their entries.
 #[derive(Default)]
-pub(super) struct SegmentCache(HashMap<u64, CachedSegment>);
+pub(crate) struct SegmentCache(HashMap<u64, CachedSegment>);
 
 struct CachedSegment {
     chunks: Vec<Chunk>,
@@ -30,7 +30,7 @@ struct CachedSegment {
 }
 
 /// A home as it was listed.
-pub(super) struct Scan<'a> {
+pub(crate) struct Scan<'a> {
     pub listing: &'a Listing,
     /// When the listing began.
     pub listed_at: SystemTime,

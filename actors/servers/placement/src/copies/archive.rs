@@ -15,12 +15,12 @@ use troupe_sandbox::layer;
 use troupe_store::BlobId;
 
 /// The size of a header. Contents are padded to a multiple of it.
-pub(super) const BLOCK_BYTES: u64 = 512;
+pub(crate) const BLOCK_BYTES: u64 = 512;
 /// What follows the last entry.
-pub(super) const END: [u8; 1024] = [0; 1024];
+pub(crate) const END: [u8; 1024] = [0; 1024];
 
 /// A file, folder or link, by its path within the folder of all homes.
-pub(super) struct Entry {
+pub(crate) struct Entry {
     pub path: PathBuf,
     pub metadata: Metadata,
 }
@@ -41,7 +41,7 @@ impl Entry {
 }
 
 /// A number that changes with the entries and their contents. A program can set the time of a modification, but not that of a change.
-pub(super) fn stamp_of(entries: &[Entry]) -> u64 {
+pub(crate) fn stamp_of(entries: &[Entry]) -> u64 {
     let mut hasher = DefaultHasher::new();
     for Entry { path, metadata } in entries {
         (path, metadata.ino(), metadata.mode()).hash(&mut hasher);
@@ -54,7 +54,7 @@ pub(super) fn stamp_of(entries: &[Entry]) -> u64 {
 }
 
 /// The entries of homes, in the order of their paths.
-pub(super) struct Listing {
+pub(crate) struct Listing {
     root: PathBuf,
     pub entries: Vec<Entry>,
     /// The listing is incomplete if this exceeds its limit.
@@ -211,7 +211,7 @@ fn has_vanished(error: &io::Error) -> bool {
 }
 
 /// Unpacks an archive into an empty folder, and returns its ID. Its content is on the disk when this returns.
-pub(super) fn unpack(archive: impl Read, folder: &Path) -> io::Result<BlobId> {
+pub(crate) fn unpack(archive: impl Read, folder: &Path) -> io::Result<BlobId> {
     let mut read = Digesting::new(BufReader::new(archive));
     tar::Archive::new(&mut read).unpack(folder)?;
     io::copy(&mut read, &mut io::sink())?;
@@ -221,7 +221,7 @@ pub(super) fn unpack(archive: impl Read, folder: &Path) -> io::Result<BlobId> {
 }
 
 /// The name of each home in an archive, and the bytes that it takes there, in their order.
-pub(super) fn homes_in(archive: &Path) -> io::Result<Vec<(String, u64)>> {
+pub(crate) fn homes_in(archive: &Path) -> io::Result<Vec<(String, u64)>> {
     let mut homes: Vec<(String, u64)> = Vec::new();
     let mut start = 0;
     for entry in tar::Archive::new(File::open(archive)?).entries_with_seek()? {
@@ -239,7 +239,7 @@ pub(super) fn homes_in(archive: &Path) -> io::Result<Vec<(String, u64)>> {
 }
 
 /// Passes bytes on, and computes their digest.
-pub(super) struct Digesting<T> {
+pub(crate) struct Digesting<T> {
     inner: T,
     digest: Sha256,
 }
