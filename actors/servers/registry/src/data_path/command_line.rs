@@ -112,6 +112,7 @@ impl CommandLine {
             && has("-c -ec -lc", option)
         {
             let words = shlex::split(&script.replace([';', '\n'], " ; ")).unwrap_or_default();
+            let words = without_redirected_output(words);
             let commands = words.split(|word| has("; && || |", word));
             let mut paths: Vec<_> = commands.flat_map(|words| self.in_command(words)).collect();
             paths.extend(self.in_arguments(rest));
@@ -219,6 +220,21 @@ impl CommandLine {
         let is_flag = text.parse::<bool>().is_ok() || text.parse::<u64>().is_ok();
         here.is_some_and(|here| here.exists()) || (has(PATH_WORDS, last_word) && !is_flag)
     }
+}
+
+/// A server does not know the file to which its shell redirects an output, so it cannot answer from it.
+fn without_redirected_output(words: Vec<String>) -> Vec<String> {
+    let mut others = Vec::new();
+    let mut words = words.into_iter();
+    while let Some(word) = words.next() {
+        let operator = word.trim_start_matches(|c: char| c.is_ascii_digit() || c == '&');
+        if !operator.starts_with('>') {
+            others.push(word);
+        } else if operator.ends_with('>') {
+            words.next();
+        }
+    }
+    others
 }
 
 /// The arguments that a launcher passes on to the code that it runs.

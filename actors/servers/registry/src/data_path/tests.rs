@@ -69,6 +69,7 @@ fn paths_of_data_are_found_whether_they_exist_or_not() {
         ("sh -c 'cd /opt/a && exec server --db /tmp/x'", "argument --db"),
         ("npx supergateway --stdio 'npx server /tmp'", "argument --stdio"),
         ("sh -c 'server --store $HOME/notes'", "argument --store"),
+        ("sh -c 'server 2>/tmp/log /tmp/notes'", "command line"),
         ("env STORE=/tmp/absent node server.js", "command line"),
     ] {
         assert_eq!(named_by(line, None).as_deref(), Some(expected), "{line}");
@@ -93,6 +94,7 @@ fn code_addresses_search_paths_and_certificates_are_no_data() {
         "AWS_SECRET_ACCESS_KEY=/k3Jd+9/aQ LOG_TO_FILE=false server --tls-key /tmp/server.pem",
         "STORE=/tmp/x.db docker run -e STORE -v /tmp/ca.crt:/ca.crt image --db /tmp/x.db",
         "sh -c 'server --token $TOKEN --plugin $HOME/plugin.js'",
+        "sh -c 'date > /tmp/started; exec server 2>>/tmp/log.json'",
         "ssh host server --db /tmp/x.db",
         "sh -c 'cd /tmp && node server.js 2>/dev/null'",
     ] {
