@@ -40,9 +40,10 @@ pub(super) fn open_former_tree(store: &Store) -> Result<TypedTree<()>, StoreErro
 
 /// Empties the list of an earlier release, whose digests must not outlive their documents.
 pub(super) async fn clear_former_tree(tree: TypedTree<()>) -> Result<(), StoreError> {
-    let keys: Vec<String> = tree.keys().collect::<Result<_, _>>()?;
+    // A scan leaves out the records that this release cannot read, and must not remove.
+    let entries: Vec<(String, ())> = tree.scan_prefix("").collect::<Result<_, _>>()?;
     let tree = &tree;
-    let removals = stream::iter(keys).map(|key| async move { tree.remove(&key).await });
+    let removals = stream::iter(entries).map(|(key, ())| async move { tree.remove(&key).await });
     removals.buffer_unordered(REMOVED_TOGETHER).try_collect().await
 }
 
