@@ -28,11 +28,14 @@ fn nodes_with(cluster: &Cluster, folder: &str, word: &str) -> usize {
     cluster.nodes.iter().filter(has_word).count()
 }
 
-/// Whether a node has a word in a kept result. The chunks of homes are blobs, too, but no JSON.
+/// Whether a node has a word in a kept result. Its file ends with a line of JSON, which no chunk of a home does.
 fn is_in_kept_result(cluster: &Cluster, word: &str) -> bool {
     let of_node = |node: &Node| files_containing(&node.data().join("blobs"), word);
     let mut blobs = cluster.nodes.iter().flat_map(of_node);
-    blobs.any(|blob| std::fs::read(blob).is_ok_and(|bytes| serde_json::from_slice::<Value>(&bytes).is_ok()))
+    blobs.any(|blob| {
+        let text = std::fs::read_to_string(blob).unwrap_or_default();
+        serde_json::from_str::<Value>(text.lines().last().unwrap_or_default()).is_ok()
+    })
 }
 
 async fn download(api: &Api, path: &str) -> Vec<u8> {

@@ -97,6 +97,18 @@ async fn wait_stored(node: &Node, beginning: &str) {
 
 const SHARED_RECORD: &str = r#"{"server":"slow","origin""#;
 
+/// How many commands of the server have a list in the node's files. The log keeps replaced records.
+fn stored_origins(node: &Node) -> usize {
+    let mut origins = std::collections::BTreeSet::new();
+    for file in files_containing(&node.data(), SHARED_RECORD) {
+        let bytes = std::fs::read(file).unwrap_or_default();
+        for rest in String::from_utf8_lossy(&bytes).split(SHARED_RECORD).skip(1) {
+            origins.extend(rest.split_once(',').map(|(origin, _)| origin.to_owned()));
+        }
+    }
+    origins.len()
+}
+
 async fn user(node: &Node, name: &str) -> Api {
     node.api
         .post("/api/v1/users", &json!({ "name": name }))
@@ -446,7 +458,7 @@ async fn after_a_restore_no_list_of_another_command_answers() {
     let change = json!({ "command": command[0], "args": command[1..] });
     node.api.patch("/api/v1/servers/slow", &change).await.ok();
     eventually("the new list", WITHIN, async || {
-        (names(&node.api).await == ["slow__new"]).then_some(())
+        (names(&node.api).await == ["slow__new"] && stored_origins(&node) == 2).then_some(())
     })
     .await;
 
