@@ -42,8 +42,10 @@ pub(crate) struct HomeState {
 
 #[derive(Default)]
 pub(crate) struct HomeStatus {
-    /// The versions of this claim, which have reached the second node. Their chunks stay on this node, also while no record names them.
+    /// The versions of this claim. Their chunks stay on this node, also while no record names them.
     pub versions: HomeVersions,
+    /// When the newest version was read.
+    pub read_at: Option<Instant>,
     /// The stamp of the newest version, if an equal one proves that nothing has changed.
     pub stamp: Option<u64>,
     /// The last time at which the newest version was known to be current.

@@ -37,6 +37,21 @@ pub(super) struct Capture {
     pub stamp: Option<u64>,
     pub is_during_call: bool,
     pub pause: Duration,
+    read_at: Instant,
+}
+
+impl Capture {
+    /// Makes this the home's newest version, unless a backup has read a later one meanwhile.
+    pub fn note_in(&self, state: &HomeState) {
+        let mut status = state.status.lock();
+        if status.read_at > Some(self.read_at) {
+            return;
+        }
+        status.read_at = Some(self.read_at);
+        status.stamp = self.stamp;
+        status.current_at = Some(self.version.taken_at);
+        status.versions.add(self.version.clone(), self.is_during_call);
+    }
 }
 
 /// Reads one home. Its owner holds the home's cache, so nobody else pauses its processes.
@@ -179,6 +194,7 @@ impl Reading {
             stamp: scan.has_reliable_stamp().then_some(stamp),
             is_during_call: false,
             pause: Duration::ZERO,
+            read_at: Instant::now(),
         })
     }
 }

@@ -213,7 +213,7 @@ impl Shared {
         let rest = rest
             .max(capture.pause * PAUSE_SHARE)
             .max(time_to_send(changed_bytes));
-        note_version(state, capture);
+        capture.note_in(state);
         Ok(rest.max(COPY_EVERY))
     }
 
@@ -361,13 +361,6 @@ impl Shared {
         held.state.publishing.lock().await.not_before = None;
         let _ = self.publish_copy(name).await;
     }
-}
-
-fn note_version(state: &HomeState, capture: Capture) {
-    let mut status = state.status.lock();
-    status.stamp = capture.stamp;
-    status.current_at = Some(capture.version.taken_at);
-    status.versions.add(capture.version, capture.is_during_call);
 }
 
 /// The recorded index with the versions of this claim. Absent while it would lack a home that the recorded copy may have.

@@ -139,12 +139,19 @@ impl Shared {
             let ahead = reader.read_ahead().await?.map(|(list, _)| list);
             match reader.capture(PATIENCE, false).await {
                 Ok(capture) => {
+                    // A later backup or revert must not fall back to an older version. Without regular copies, none is kept.
+                    if state.status.lock().versions.newest().is_some() {
+                        capture.note_in(state);
+                    }
                     versions.add(capture.version, false);
                     pins = capture.pins;
                     is_outdated = false;
                 }
                 // A call that has changed nothing so far does not outdate the last version.
                 Err(PlacementError::Busy) => {
+                    if let Some(latest) = state.status.lock().versions.between_calls.clone() {
+                        versions.add(latest, false);
+                    }
                     let is_current = |version: &HomeVersion| Some(&version.list) == ahead.as_ref();
                     is_outdated = !versions.between_calls.as_ref().is_some_and(is_current);
                 }
