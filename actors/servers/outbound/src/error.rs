@@ -90,7 +90,7 @@ impl std::fmt::Display for EarlierCall {
             self.began_at
         )?;
         if self.precedes_change {
-            f.write_str(", before another call of yours that may have changed something at this server,")?;
+            f.write_str(", before another call of yours or a replacement of files that may have changed something at this server,")?;
         }
         match self.ended_at {
             None => f.write_str(" and is still running"),

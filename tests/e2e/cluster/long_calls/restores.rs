@@ -1,9 +1,10 @@
-//! A restore leaves long calls and their approvals as they are, so it sends no call again.
+//! A restore leaves long calls and their approvals as they are, so it sends no call again. Restored files make results out of date.
 
 use serde_json::json;
+use troupe_tests::{Node, parts};
 
 use super::approvals::approval_of;
-use super::caller::held;
+use super::caller::{Caller, earlier_id, held};
 use super::{BOOK, Office};
 
 #[tokio::test]
@@ -47,4 +48,25 @@ async fn a_restore_sends_no_call_again() {
     for entry in entries {
         assert_eq!(office.ledger.booked(entry), 1, "{entry}");
     }
+}
+
+#[tokio::test]
+async fn a_write_that_a_restore_has_undone_is_no_plain_success() {
+    let (Some(_), Some(mut command)) = (parts::sandbox(), parts::python_server("notebook.py")) else {
+        return;
+    };
+    command.push("lines".to_owned());
+    let node = Node::start().await;
+    let flags = ["--sandbox", "--answer-within=add_slowly=500ms"];
+    node.add_server_with("notes", &flags, &command).await;
+    let backup = node.scratch().join("backup").display().to_string();
+    node.cli(&["backup", &backup]).await.ok();
+
+    let caller = Caller::new(std::slice::from_ref(&node.api), &node.key);
+    let arguments = json!({ "note": "undone", "seconds": 3 });
+    let id = caller.begin(0, "notes__add_slowly", &arguments).await;
+    caller.wait_state(0, &id, "succeeded").await;
+    node.cli(&["restore", &backup, "--replace-everything"]).await.ok();
+    let repeated = caller.finish(0, "notes__add_slowly", &arguments).await;
+    assert_eq!(earlier_id(&repeated), Some(id.as_str()), "{repeated}");
 }

@@ -132,16 +132,30 @@ pub(super) fn serve(context: &Arc<KeptContext>) {
 impl KeptHandle {
     /// The long calls that a change of this caller at this server would make out of date. Reads only memory.
     pub fn open_calls(&self, server: &ServerName, principal: &Principal) -> Vec<LongCallId> {
+        self.open_calls_of(server, Some(principal))
+    }
+
+    /// Notes that a server has got other files, which makes the results of all its callers out of date.
+    pub async fn note_replaced_files(&self, server: &ServerName) {
+        self.note_change(&self.open_calls_of(server, None)).await;
+    }
+
+    /// `None` stands for all callers.
+    fn open_calls_of(&self, server: &ServerName, principal: Option<&Principal>) -> Vec<LongCallId> {
         let context = &self.context;
         let mut ids = Vec::new();
         if context.open.is_empty.load(Ordering::Acquire) {
             return ids;
         }
         for name in context.former_names(server).iter().chain([server]) {
-            if let Some(callers) = context.open.calls.read().get(name)
-                && let Some(calls) = callers.get(&context.policy.load().caller(principal).identity())
-            {
-                for (id, call) in calls {
+            if let Some(callers) = context.open.calls.read().get(name) {
+                let of_callers = match principal {
+                    Some(principal) => {
+                        Vec::from_iter(callers.get(&context.policy.load().caller(principal).identity()))
+                    }
+                    None => Vec::from_iter(callers.values()),
+                };
+                for (id, call) in of_callers.into_iter().flatten() {
                     let new_name = context.new_name(name, call.server_registered_at);
                     let is_current = call.current_until.is_none_or(|until| now() <= until);
                     if is_current && new_name.as_ref().unwrap_or(name) == server {

@@ -205,6 +205,9 @@ impl Shared {
                 if let (Some((_, text)), Some(advice)) = (&mut said, advice) {
                     *text = format!("{text} {advice}");
                 }
+                if said.is_some() {
+                    self.outdate_long_calls(name).await;
+                }
                 event = said.map(|(severity, text)| (name, severity, text));
             }
         }
@@ -324,6 +327,13 @@ impl Shared {
         // One may have been starting meanwhile.
         processes.kill().await;
         Ok(advice)
+    }
+
+    /// Their unread results tell of files that the server no longer has.
+    pub(super) async fn outdate_long_calls(&self, name: &ServerName) {
+        if let Some(kept) = self.upstreams.gate().kept() {
+            kept.note_replaced_files(name).await;
+        }
     }
 
     /// Returns the ID of the copy's archive.

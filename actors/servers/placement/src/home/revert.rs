@@ -116,6 +116,7 @@ impl Shared {
         let place = exchange(&folders, unpacked.path(), &homes)?;
         // One may have been starting meanwhile.
         processes.kill().await;
+        self.outdate_long_calls(name).await;
 
         let mut after = before.clone();
         after.revertible = None;
