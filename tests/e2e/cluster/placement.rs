@@ -286,7 +286,11 @@ async fn a_named_path_keeps_a_server_at_the_node_that_was_given_it() {
                 .cli(&["server", "move", "applied", "node-0", "--leave-files"])
                 .await
                 .ok();
-            first.cli(&["server", "set", "free", "--on", "node-0"]).await.ok();
+            let printed = first.cli(&["server", "set", "free", "--on", "node-0"]).await;
+            assert!(printed.stderr.contains("--on moves no files"), "{printed:?}");
+            printed.ok();
+            let said = first.cli(&["server", "set", "sealed", "--sandbox"]).await.stderr;
+            assert!(said.contains("sealed has files on node-1"), "{said}");
             for server in ["applied", "free"] {
                 cluster.wait_placed_on(server, 0).await;
                 notes::call(&first.api, server, "work").await;

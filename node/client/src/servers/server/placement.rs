@@ -5,7 +5,7 @@ use std::{process::ExitCode, time::Duration};
 
 use clap::Args;
 use serde_json::{Value, json};
-use troupe_protocol::server::{McpGeneration, Operation, ServerMove, ServerPlacement};
+use troupe_protocol::server::{McpGeneration, Operation, ServerMove, ServerPatch, ServerPlacement};
 use troupe_protocol::text::escaped;
 
 use super::headings;
@@ -110,6 +110,41 @@ pub fn note(detail: &Value) -> Option<String> {
         placement.nodes.join(", "),
         placement.on_failure?
     ))
+}
+
+/// Warns of a change that can separate a server from the files that bind it.
+pub async fn warn_of_left_files(
+    client: &Client,
+    name: &str,
+    patch: &ServerPatch,
+    output: Output,
+) -> Result<(), CliError> {
+    let asks_for_sandbox = patch
+        .sandbox
+        .as_ref()
+        .is_some_and(|change| change.enabled != Some(false));
+    let on = patch.on.as_deref().filter(|on| !on.is_empty());
+    if !asks_for_sandbox && on.is_none() {
+        return Ok(());
+    }
+    let detail = client.get(&["servers", name], &[]).await?;
+    let placement = &detail["placement"];
+    let (Some(reason), Some(node)) = (placement["bound_by"].as_str(), placement["nodes"][0].as_str()) else {
+        return Ok(());
+    };
+    let warning = format!("warning: {name} has files on {node}: {reason}");
+    if asks_for_sandbox && detail["operation"]["sandbox"].is_null() {
+        output.note(&format!(
+            "{warning}. In the sandbox it has another home folder, and finds these files only if its command names them and \
+             --allow-write allows them. They are kept, and --no-sandbox goes back to them"
+        ));
+    }
+    if on.is_some_and(|on| on != node) {
+        output.note(&format!(
+            "{warning}. --on moves no files, and `troupe status` warns if they keep the server on a node that does not match"
+        ));
+    }
+    Ok(())
 }
 
 /// The labels and values of the lines about a server's nodes.

@@ -254,6 +254,7 @@ pub async fn run(
     let tools = tools.chain(patch.tool_answer_within_ms.keys()).cloned().collect();
     unknown_names::warn_of_tools(client, &name, tools, output).await;
     note_other_home(client, &name, &patch, output).await?;
+    super::placement::warn_of_left_files(client, &name, &patch, output).await?;
     let detail = client.patch(&["servers", &name], &patch).await?;
     if let Some(count) = detail["accounts_disconnected"].as_u64() {
         output.note(&format!(
