@@ -542,6 +542,12 @@ pub struct Restored {
     #[serde(default)]
     #[cfg_attr(test, ts(type = "number"))]
     pub documents_without_files: u64,
+    /// Servers whose private home folders were replaced by those of the backup.
+    #[serde(default)]
+    pub homes: Vec<String>,
+    /// Servers whose private home folders are missing from the backup, or older than the backup.
+    #[serde(default)]
+    pub homes_incomplete: Vec<String>,
     /// Restored keys that were renamed, because another key has the same name.
     #[serde(default)]
     pub keys_renamed: Vec<KeyRenamed>,

@@ -55,8 +55,8 @@ impl BackupArgs {
 pub struct RestoreArgs {
     /// Backup file from `troupe backup`.
     file: PathBuf,
-    /// Confirm that the backup replaces all servers, users, keys, access rules, limits, secrets, conversations and
-    /// documents of the cluster.
+    /// Confirm that the backup replaces all servers, users, keys, access rules, limits, secrets, conversations,
+    /// documents and home folders of the cluster.
     #[arg(long)]
     replace_everything: bool,
     /// File with the passphrase of the backup (`troupe backup --passphrase-file`). The passphrase of the
@@ -108,6 +108,12 @@ async fn back_up(client: &Client, args: BackupArgs, output: Output) -> Result<Ex
     let contents = header_of(&args.file).and_then(|header| header.contents);
     if let Some(contents) = &contents {
         output.note(&contents_in_words(contents));
+        if contents.homes_incomplete > 0 {
+            output.note(
+                "warning: the backup is incomplete, because a server's call did not end, its node did not answer, or its home \
+                 folder is too large. `troupe backup verify FILE` names the servers",
+            );
+        }
         if contents.secrets > 0 && args.passphrase_file.is_none() {
             output.note(
                 "to restore the secrets into another cluster, back up with --passphrase-file. A copy of cluster/identity.json \
@@ -147,10 +153,7 @@ fn verify(path: &Path, passphrase_file: Option<&Path>, output: Output) -> Result
         (label, contents, Vec::new())
     };
     if !incomplete_homes.is_empty() {
-        let servers = incomplete_homes.join(", ");
-        output.note(&format!(
-            "warning: the home folders of these servers are missing or outdated: {servers}"
-        ));
+        output.note(&incomplete_homes_warning(&incomplete_homes));
     }
     let origin = &header.origin;
     let opens_with_passphrase = header.vault_key.is_some();
@@ -190,6 +193,11 @@ fn verify(path: &Path, passphrase_file: Option<&Path>, output: Output) -> Result
     Ok(ExitCode::SUCCESS)
 }
 
+fn incomplete_homes_warning(servers: &[String]) -> String {
+    let servers = servers.join(", ");
+    format!("warning: in the backup, the home folders of these servers are missing or outdated: {servers}")
+}
+
 fn contents_in_words(contents: &Contents) -> String {
     let mut text = format!(
         "{}, {}, {}",
@@ -218,7 +226,7 @@ fn contents_in_words(contents: &Contents) -> String {
 pub async fn restore(client: &Client, args: RestoreArgs, output: Output) -> Result<ExitCode, CliError> {
     if !args.replace_everything {
         return Err(CliError::Usage(
-            "a restore replaces all servers, users, keys, access rules, limits, secrets, conversations and documents of the cluster; to confirm, add --replace-everything"
+            "a restore replaces all servers, users, keys, access rules, limits, secrets, conversations, documents and home folders of the cluster; to confirm, add --replace-everything"
                 .to_owned(),
         ));
     }
@@ -268,6 +276,16 @@ fn in_words(file: &Path, restored: &Restored, key_option: &str) -> String {
         restored.removed,
         restored.unchanged
     );
+    if !restored.homes.is_empty() {
+        let servers = restored.homes.join(", ");
+        let _ = write!(
+            text,
+            "\nthese servers now have the home folders of the backup: {servers}"
+        );
+    }
+    if !restored.homes_incomplete.is_empty() {
+        let _ = write!(text, "\n{}", incomplete_homes_warning(&restored.homes_incomplete));
+    }
     let without_files = restored.documents_without_files;
     if without_files > 0 {
         let _ = write!(

@@ -151,7 +151,7 @@ enum Command {
     /// conversations keep their owners, so use the old administrator's key to see that administrator's data.
     ///
     /// Home folders return to the state of the backup, and newer files are set aside; a folder that the backup lacks stays.
-    /// Servers that wrote to the disk of another cluster's node wait until you move them with --leave-files.
+    /// Servers that files bind to another cluster's node wait until you move them with --leave-files.
     Restore(backup::RestoreArgs),
     /// List, export and remove damaged records in the database of the node.
     #[command(subcommand)]

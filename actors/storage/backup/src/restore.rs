@@ -93,6 +93,10 @@ pub struct RestoreSummary {
     pub documents: u64,
     /// Documents that cannot be read, because no node has their files.
     pub documents_without_files: u64,
+    /// Servers whose homes were replaced.
+    pub homes: Vec<String>,
+    /// Servers whose homes are missing from the backup, or older than it.
+    pub homes_incomplete: Vec<String>,
     /// Keys that were renamed, because another key has their name.
     pub keys_renamed: Vec<RenamedKey>,
     /// Administrator keys that were made for nodes which are no members of this cluster.
@@ -150,7 +154,8 @@ impl Backups {
             false => remove_secrets(&self.store).await?,
         };
         // Before the records, so that no restored server starts without its files.
-        self.restore_homes(&examined).await?;
+        let homes = self.restore_homes(&examined).await?;
+        let homes_incomplete = examined.incomplete_homes();
         let mut records = self.log.restore(records, spared, deadline).await?;
         let joined = examined.census.audit_head.clone();
         let replaced = audited.replaced_in(&self.audited_records().await?);
@@ -185,6 +190,8 @@ impl Backups {
             secrets_to_set,
             documents: examined.contents.documents,
             documents_without_files,
+            homes,
+            homes_incomplete,
             keys_renamed,
             keys_of_other_nodes: keys_of_other_nodes(&self.store, &members)?,
         })
@@ -279,14 +286,19 @@ impl Backups {
     }
 
     /// The archives are among this node's blobs by now.
-    async fn restore_homes(&self, examined: &Examined) -> Result<(), BackupError> {
+    /// Returns the servers whose homes are replaced.
+    async fn restore_homes(&self, examined: &Examined) -> Result<Vec<String>, BackupError> {
+        let mut servers = Vec::new();
         let blobs = self.store.blobs();
         for home in &examined.census.homes {
             let archive = home.archive().filter(|id| examined.files.contains(id));
             let archive = archive.map(|id| blobs.path(id));
             self.placement.restore_home(home, archive.as_deref()).await?;
+            if archive.is_some() {
+                servers.push(home.server.to_string());
+            }
         }
-        Ok(())
+        Ok(servers)
     }
 
     /// The files that documents of the backup will find: those of the backup, and those that nodes have anyway.

@@ -187,6 +187,9 @@ async fn a_backup_during_a_slow_call_has_the_earlier_files_of_that_home_and_says
             let ada = person(node, "ada").await;
             let ben = person(node, "ben").await;
             add_copied(&ada, &node.api, "before").await;
+            // The next regular copy is not due yet, so only this backup sees the note between calls.
+            ada.add("backed-up").await;
+            node.cli(&["backup", &during]).await.ok();
 
             let slow = ada.add_slowly("slow", None).await;
             add_copied(&ada, &node.api, "during").await;
@@ -201,10 +204,12 @@ async fn a_backup_during_a_slow_call_has_the_earlier_files_of_that_home_and_says
             assert_eq!(made["contents"]["homes_incomplete"], 0, "{made}");
 
             for (backup, notes) in [
-                (&during, &["before"][..]),
-                (&after, &["before", "during", "slow"]),
+                (&during, &["before", "backed-up"][..]),
+                (&after, &["before", "backed-up", "during", "slow"]),
             ] {
-                node.cli(&["restore", backup, "--replace-everything"]).await.ok();
+                let said = node.cli(&["restore", backup, "--replace-everything"]).await.ok();
+                assert!(said.contains("home folders of the backup: notes"), "{said}");
+                assert_eq!(said.contains("outdated: notes"), *backup == during, "{said}");
                 ada.assert_has(notes, &[]).await;
                 ben.assert_has(&["latest"], &[]).await;
             }

@@ -38,6 +38,14 @@ documents: number,
  */
 documents_without_files: number, 
 /**
+ * Servers whose private home folders were replaced by those of the backup.
+ */
+homes: Array<string>, 
+/**
+ * Servers whose private home folders are missing from the backup, or older than the backup.
+ */
+homes_incomplete: Array<string>, 
+/**
  * Restored keys that were renamed, because another key has the same name.
  */
 keys_renamed: Array<KeyRenamed>, 

@@ -178,6 +178,8 @@ fn restored(summary: RestoreSummary) -> Restored {
         secrets_to_set: summary.secrets_to_set,
         documents: summary.documents,
         documents_without_files: summary.documents_without_files,
+        homes: summary.homes,
+        homes_incomplete: summary.homes_incomplete,
         keys_renamed: summary.keys_renamed.into_iter().map(renamed).collect(),
         keys_of_other_nodes: summary.keys_of_other_nodes,
     }
