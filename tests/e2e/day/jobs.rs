@@ -156,15 +156,25 @@ pub async fn answer_questions(day: &mut Day) {
     };
     day.both("shop", "order", json!({}), answer.unwrap_or("error"))
         .await;
-    let deleted = match day.client {
-        Client::ClaudeCode => "deleted",
-        Client::Codex => "cancel",
-        Client::GeminiCli => "elicitation",
-    };
-    day.both("project", "delete", json!({}), deleted).await;
     let Some(answer) = answer else {
-        return day.both("project", "tidy", json!({}), "without asking").await;
+        // One shared process of the older generation cannot learn that this client has no forms. `choose_the_newer_generation`
+        // follows the advice, and compares both calls.
+        for tool in ["delete", "tidy"] {
+            let refusal = text(&day.call_through("project", tool, &json!({})).await);
+            if refusal
+                .matches("troupe server set project --generation modern")
+                .count()
+                != 1
+            {
+                day.differs(&format!(
+                    "project {tool} does not offer the option once: {refusal}"
+                ));
+            }
+        }
+        return;
     };
+    let deleted = if answer == "accept" { "deleted" } else { answer };
+    day.both("project", "delete", json!({}), deleted).await;
     // Directly, a client of the newer generation cannot be asked during a call.
     day.call_directly("project", "tidy", &json!({}), "no back-channel")
         .await;
@@ -355,7 +365,10 @@ pub async fn choose_the_newer_generation(day: &mut Day) {
     match day.client {
         Client::ClaudeCode => day.both("project", "delete", json!({}), "deleted").await,
         Client::Codex => day.both("project", "delete", json!({}), "cancel").await,
-        Client::GeminiCli => return day.both("project", "tidy", json!({}), "without asking").await,
+        Client::GeminiCli => {
+            day.both("project", "delete", json!({}), "elicitation").await;
+            return day.both("project", "tidy", json!({}), "without asking").await;
+        }
     }
     day.both("project", "tidy", json!({}), "no back-channel").await;
 }

@@ -63,9 +63,13 @@ impl Gateway {
             let reply = boxed(|| self.exchange(server, newer, request, timeout, began)).await?;
             return Ok((Era::Modern, reply));
         }
+        let remedy = format!("`troupe server set {server} --generation modern`");
+        // The server may have passed on Troupe's own refusal of its question.
+        if refusal.message.contains(&remedy) {
+            return Ok((era, reply));
+        }
         let message = format!(
-            "{}. The shared process uses an earlier revision than {}. If the tool needs that revision, run `troupe \
-             server set {server} --generation modern`",
+            "{}. The shared process uses an earlier revision than {}. If the tool needs that revision, run {remedy}",
             refusal.message.trim_end_matches('.'),
             ProtocolVersion::LATEST_MODERN,
         );
