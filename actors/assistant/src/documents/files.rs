@@ -1,7 +1,7 @@
 //! The large bytes of documents. Every node has them all: what is kept here is on the disks of a majority before anything
 //! refers to it, and the others fetch it when they learn of it.
 //!
-//! Several documents may need a blob, so none is removed with its document: the blob service removes those that nobody needs.
+//! Several documents may need a blob, so none is removed with its document: the blob service removes those that no owner needs.
 
 #[cfg(test)]
 mod tests;

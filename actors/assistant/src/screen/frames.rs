@@ -101,7 +101,7 @@ impl Frames {
     /// # Errors
     /// When the disk fails.
     pub async fn forget(&self, key: &str) -> Result<(), StoreError> {
-        if self.kept.contains(key)? {
+        if self.kept.get(key)?.is_some() {
             self.kept.remove(key).await?;
             self.blobs.sweep_soon();
         }

@@ -54,7 +54,7 @@ impl Capture {
     }
 }
 
-/// Reads one home. Its owner holds the home's cache, so nobody else pauses its processes.
+/// Reads one home. Its owner holds the home's cache, so no other task pauses its processes.
 pub(super) struct HomeReader<'a> {
     shared: &'a Shared,
     server: &'a ServerName,

@@ -81,8 +81,10 @@ impl Shared {
         let local = self.local(name);
         let _folders = local.folders.write().await;
         let (needs, _) = self.placed(name)?;
-        let files = self.held_files(&needs).filter(|_| self.is_here(name));
-        let files = files.ok_or(PlacementError::NotHere)?;
+        if !self.is_here(name) {
+            return Err(PlacementError::NotHere);
+        }
+        let files = self.held_files(&needs).ok_or(PlacementError::NotHere)?;
         let nothing = || PlacementError::NothingToRevert(name.clone());
         // No copy is recorded meanwhile, so the record stays as it is read here.
         let state = self.copy_state(name, files.claims);
