@@ -123,6 +123,8 @@ async fn a_server_that_wrote_to_its_disk_stays_until_it_is_moved_without_its_fil
     };
     // Writes to a folder in memory are no evidence.
     let homes = tempfile::tempdir_in(env!("CARGO_TARGET_TMPDIR")).unwrap();
+    // A command that names the file would bind the server before any write.
+    let memory = parts::as_script(&homes.path().join("memory.sh"), &memory);
     let mut cluster = ClusterOptions::default().start_with_homes(3, homes.path()).await;
     cluster
         .explained(async |cluster: &mut Cluster| {

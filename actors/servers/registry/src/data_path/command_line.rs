@@ -209,9 +209,9 @@ impl CommandLine {
             let is_meant = last_word.is_empty() || (last_word != "path" && has(PATH_WORDS, last_word));
             return top_folder.exists() || is_meant || name_words.iter().any(|word| has("data db", word));
         }
-        // Only a shell knows the value of `$NAME`, but `$NAME/a` is a path.
+        // Only a shell knows the value of `$NAME`, but `$NAME/a` is a path, and `$HOME` is `~`.
         if text.starts_with('$') {
-            return text.contains('/');
+            return text.contains('/') || matches!(text, "$HOME" | "${HOME}");
         }
         if is_relative(text) || text == "~" || text.starts_with("~/") {
             return true;

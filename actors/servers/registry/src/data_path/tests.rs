@@ -70,6 +70,7 @@ fn paths_of_data_are_found_whether_they_exist_or_not() {
         ("npx supergateway --stdio 'npx server /tmp'", "argument --stdio"),
         ("sh -c 'server --store $HOME/notes'", "argument --store"),
         ("sh -c 'server 2>/tmp/log /tmp/notes'", "command line"),
+        ("sh -c 'server $HOME'", "command line"),
         ("env STORE=/tmp/absent node server.js", "command line"),
     ] {
         assert_eq!(named_by(line, None).as_deref(), Some(expected), "{line}");
