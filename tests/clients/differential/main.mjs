@@ -31,7 +31,7 @@ const VARYING = {
 };
 
 const ENTRANCES = [
-  { name: 'its own address', path: (server) => `/mcp/servers/${server}` },
+  { name: 'its own address', path: (server) => `/mcp/servers/${server}`, keepsSchemas: true },
   { name: '/mcp', path: () => '/mcp', isPrefixed: true },
   { name: 'a virtual server', path: (server) => `/mcp/virtual/${server}` },
   { name: 'call_tool', path: () => '/mcp', isPrefixed: true, wrapsCalls: true },
@@ -83,6 +83,15 @@ function prefixedResult(seen, server) {
   const prefixed = (name, value) => (['uri', 'uriTemplate'].includes(name) && typeof value === 'string' ? `troupe://${server}/${value}` : value);
   const copy = JSON.parse(JSON.stringify(seen), prefixed);
   for (const entry of LISTS.flatMap((list) => copy.result?.[list] ?? [])) entry.name = `${server}__${entry.name}`;
+  return copy;
+}
+
+/** A direct result as it must be in a list that Troupe composes: each closed output schema declares the notice. */
+function withDeclaredNotices(seen) {
+  const copy = structuredClone(seen);
+  for (const { outputSchema } of copy.result?.tools ?? []) {
+    if (outputSchema?.additionalProperties === false) outputSchema.properties['troupe/notice'] = { type: 'string' };
+  }
   return copy;
 }
 
@@ -147,7 +156,8 @@ async function compare(server, direct, entrance, era, node) {
     const seen = await client.send(isPrefixed ? prefixedRequest(request, server, wrapsCalls) : request);
     if (isPrefixed) keepEntriesOf(server, seen.result);
     if (era === 'modern') dropModernEnvelope(seen.result);
-    const expected = isPrefixed ? prefixedResult(direct[step], server) : direct[step];
+    const declared = entrance.keepsSchemas ? direct[step] : withDeclaredNotices(direct[step]);
+    const expected = isPrefixed ? prefixedResult(declared, server) : declared;
     const place = `${server}, ${entrance.name}, ${era} client, ${titleOf(request)}: `;
     report.differences.push(...differences(normalised(expected), normalised(seen), place));
     report.compared += 1;
