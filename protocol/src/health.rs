@@ -173,4 +173,8 @@ pub struct TestReport {
     pub error_code: Option<String>,
     /// Last lines of the server's standard error output.
     pub log_tail: Vec<String>,
+    /// Permissions for the paths and URLs of a command that its sandbox lacks.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(test, ts(optional))]
+    pub proposed_permissions: Option<crate::sandbox::Sandbox>,
 }

@@ -15,6 +15,10 @@ pub struct Sandbox {
     /// Hosts to which the server can connect, as `HOST` (ports 80 and 443) or `HOST:PORT`. `*.example.com` stands for
     /// the hosts in a domain, and `*` for all public hosts.
     pub allow_hosts: Vec<String>,
+    /// Names of the server's variables that the install scripts of its packages get, too.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    #[cfg_attr(test, ts(as = "Option<Vec<String>>", optional))]
+    pub install_env: Vec<String>,
 }
 
 /// Turns the sandbox of a server on or off, or changes its permissions.
@@ -37,7 +41,11 @@ pub struct SandboxChange {
     #[serde(skip_serializing_if = "Vec::is_empty")]
     #[cfg_attr(test, ts(as = "Option<Vec<String>>"))]
     pub allow_hosts: Vec<String>,
-    /// Paths and hosts to remove, before the others are added.
+    /// Names of the server's variables to give to the install scripts of its packages.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    #[cfg_attr(test, ts(as = "Option<Vec<String>>"))]
+    pub install_env: Vec<String>,
+    /// Paths, hosts and names of variables to remove, before the others are added.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     #[cfg_attr(test, ts(as = "Option<Vec<String>>"))]
     pub disallow: Vec<String>,
@@ -46,15 +54,34 @@ pub struct SandboxChange {
 impl Sandbox {
     /// The permissions as options of the command line, such as `--allow-host example.com`.
     pub fn options(&self) -> Vec<String> {
+        self.permissions()
+            .map(|(option, value)| format!("{option} {value}"))
+            .collect()
+    }
+
+    /// Each permission as an option and its value.
+    pub fn permissions(&self) -> impl Iterator<Item = (&'static str, &String)> {
         let lists = [
-            ("read", &self.allow_read),
-            ("write", &self.allow_write),
-            ("host", &self.allow_hosts),
+            ("--allow-read", &self.allow_read),
+            ("--allow-write", &self.allow_write),
+            ("--allow-host", &self.allow_hosts),
+            ("--install-env", &self.install_env),
         ];
-        let options = lists
+        lists
             .into_iter()
-            .flat_map(|(kind, values)| values.iter().map(move |value| format!("--allow-{kind} {value}")));
-        options.collect()
+            .flat_map(|(option, values)| values.iter().map(move |value| (option, value)))
+    }
+}
+
+impl From<Sandbox> for SandboxChange {
+    fn from(added: Sandbox) -> Self {
+        Self {
+            allow_read: added.allow_read,
+            allow_write: added.allow_write,
+            allow_hosts: added.allow_hosts,
+            install_env: added.install_env,
+            ..Self::default()
+        }
     }
 }
 

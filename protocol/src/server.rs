@@ -13,7 +13,7 @@
 //! - [`list`]: the console's list and detail
 //! - [`register`]: what a user sends to register, change or import servers
 //! - [`account`]: the accounts that people and programs have at servers
-//! - [`catalog`]: servers that can be installed; [`sandbox`]: the isolation of processes
+//! - [`catalog`]: servers that can be installed; [`sandbox`]: the isolation of processes; [`libraries`]: the dates of their packages
 //!
 //! Storing, searching and importing live in `troupe_registry`; how servers fare in [`crate::health`].
 
@@ -22,6 +22,7 @@ pub mod audience;
 pub mod catalog;
 pub mod grpc;
 mod hidden_args;
+pub mod libraries;
 pub mod list;
 pub mod manifest;
 pub mod official;
@@ -42,6 +43,7 @@ pub use account::{AccountLogin, AccountLoginStarted, AccountValue, AccountValues
 pub use audience::Audience;
 pub use grpc::{GrpcDescriptors, GrpcSource};
 pub use hidden_args::names_credential;
+pub use libraries::{DateSource, InstalledPackage, LastUpgrade, Libraries};
 pub use list::{ServerDetail, ServerPage, ServerQuery, ServerSort, ServerSummary, StatusCounts};
 pub use manifest::{
     AdvertisedTool, Argument, ArgumentKind, Icon, Input, KeyValueInput, Package, PackageTransport, RawJson,

@@ -34,6 +34,18 @@ impl Timestamp {
         Self::from_unix_ms(self.unix_ms().saturating_add(duration_ms))
     }
 
+    /// The same for an earlier time.
+    #[must_use]
+    pub fn minus(self, duration: Duration) -> Self {
+        let duration_ms = i64::try_from(duration.as_millis()).unwrap_or(i64::MAX);
+        Self::from_unix_ms(self.unix_ms().saturating_sub(duration_ms))
+    }
+
+    /// The day in UTC, such as `2026-11-22`.
+    pub fn day(self) -> String {
+        self.0.strftime("%F").to_string()
+    }
+
     /// The time as a value of the library jiff.
     pub fn as_jiff(self) -> jiff::Timestamp {
         self.0

@@ -8,6 +8,7 @@
 //! - `hosts`: the list of allowed hosts; pure
 //! - `linux/launcher`: the node's side of a start; `linux/paths`: the files that a program gets
 //! - `layer`: what a program has written into its package; `linux/package` prepares it; `linux/temporary`: `/tmp` and `TMPDIR`
+//! - `linux/copy`: copies of folders that a program controls
 //! - `linux/enter`: the restrictions, in the new process; `linux/search_path`: a `PATH` without npm
 //! - `linux/network`: the node connects the program to allowed hosts; `linux/refusals`: what the program did not get
 
@@ -28,9 +29,9 @@ use troupe_protocol::upstream::PermissionKind;
 
 pub use hosts::HostRule;
 #[cfg(target_os = "linux")]
-pub use linux::{Launch, Launcher, Refusals, Running, restrict_to_streams, serve};
+pub use linux::{Launch, Launcher, Refusals, Running, copy_missing, restrict_to_streams, serve};
 #[cfg(not(target_os = "linux"))]
-pub use unsupported::{Launch, Launcher, Refusals, Running, restrict_to_streams, serve};
+pub use unsupported::{Launch, Launcher, Refusals, Running, copy_missing, restrict_to_streams, serve};
 
 /// The hidden command that restricts itself and executes a program. Its argument is the name of the node's socket.
 pub const COMMAND: &str = "run-sandboxed";
@@ -55,6 +56,9 @@ pub struct Request {
     pub package: Option<PathBuf>,
     /// Whether a copy of the package may stand in for an overlay.
     pub may_copy_package: bool,
+    /// The folder in the package that has the version of Python in its name, as a relative path. The layer's files follow it.
+    pub python_folder: Option<PathBuf>,
+    pub write_access: WriteAccess,
     /// Programs and scripts that are readable with their installations and interpreters. No file of a stranger belongs here, because
     /// its first line or its link could name any other program.
     pub programs: Vec<PathBuf>,
@@ -64,6 +68,17 @@ pub struct Request {
     /// accepted for it.
     pub installs_in: Option<PathBuf>,
     pub allowed: troupe_protocol::server::Sandbox,
+}
+
+/// What becomes of changes in the paths that a program may write.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub enum WriteAccess {
+    #[default]
+    Real,
+    /// They are refused.
+    ReadOnly,
+    /// They go to these copies, by the paths without links. Needs namespaces.
+    Copies(BTreeMap<PathBuf, PathBuf>),
 }
 
 /// Something that a program has tried to use, and that is not allowed.

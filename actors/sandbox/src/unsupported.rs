@@ -60,15 +60,23 @@ impl Running {
 }
 
 impl Refusals {
-    pub fn read_error(&self, _text: &str, _named: &[PathBuf]) {}
+    pub fn report(&self, _path: &Path, _may_lack_write: bool) {}
 
-    pub fn presumed(&self, _text: &str, _named: &[PathBuf]) -> Vec<Refusal> {
+    pub fn hides(&self, _path: &Path) -> bool {
+        match *self {}
+    }
+
+    pub fn presumed(&self, _path: &Path, _may_lack_write: bool) -> Option<Refusal> {
         match *self {}
     }
 
     pub fn since(&self, _since: Instant) -> Vec<Refusal> {
         match *self {}
     }
+}
+
+pub fn copy_missing(_: &Path, _: &Path, _: u64, _: &dyn Fn(&Path) -> bool) -> std::io::Result<()> {
+    Err(std::io::Error::other(REASON))
 }
 
 pub fn restrict_to_streams() {}

@@ -279,6 +279,7 @@ impl Risks<'_> {
                     has_all(&old.allow_read, &new.allow_read)
                         && has_all(&old.allow_write, &new.allow_write)
                         && has_all(&old.allow_hosts, &new.allow_hosts)
+                        && has_all(&old.install_env, &new.install_env)
                 })
             {
                 self.add(

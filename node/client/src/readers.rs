@@ -13,6 +13,9 @@ pub trait Readers {
     fn openapi_file<'a>(&self, file: &'a str, output: Output)
     -> LocalBoxFuture<'a, Result<String, CliError>>;
 
+    /// The servers at a URL, as the text of an import. The command downloads them, because the node may not reach the same hosts.
+    fn servers_at<'a>(&self, url: &'a url::Url) -> LocalBoxFuture<'a, Result<String, CliError>>;
+
     /// The descriptor set of these `.proto` files, in Base64.
     fn proto_files(&self, files: &[PathBuf], import_paths: &[PathBuf]) -> Result<String, CliError>;
 

@@ -377,6 +377,8 @@ pub struct UpstreamConfig {
     pub connection_idle_ms_max: Bounded<100, { 24 * HOUR_MS }>,
     /// Whether an HTTP proxy may enforce the allowed hosts of a sandbox where the system has no namespaces.
     pub sandbox_proxy: bool,
+    /// Minimum age of the packages and libraries that a new installation in the sandbox gets.
+    pub library_age_days_min: Bounded<0, 365>,
     /// Limit for the address space of a server process; 0: the limit of the node.
     pub process_address_space_bytes_max: Bounded<0, { 1024 * 1024 * MIB }>,
     /// Limit for the open files of a server process; 0: the limit of the node.
@@ -404,6 +406,7 @@ impl Default for UpstreamConfig {
             hang_timeout_ms: const { Bounded::new(30_000) },
             connection_idle_ms_max: const { Bounded::new(10 * MINUTE_MS) },
             sandbox_proxy: false,
+            library_age_days_min: const { Bounded::new(7) },
             process_address_space_bytes_max: const { Bounded::new(0) },
             process_open_files_max: const { Bounded::new(0) },
         }

@@ -23,6 +23,13 @@ impl Readers for NodeReaders {
         Box::pin(openapi_file(file, output))
     }
 
+    fn servers_at<'a>(&self, url: &'a Url) -> LocalBoxFuture<'a, Result<String, CliError>> {
+        Box::pin(async move {
+            let downloaded = troupe_catalog::download(url).await;
+            downloaded.map_err(|error| CliError::Failed(error.to_string()))
+        })
+    }
+
     fn proto_files(&self, files: &[PathBuf], import_paths: &[PathBuf]) -> Result<String, CliError> {
         compile_files(files, import_paths).map_err(|error| {
             CliError::Usage(format!(

@@ -1,6 +1,6 @@
 //! Converts the configuration to the settings of the actors.
 
-use std::{path::Path, sync::Arc};
+use std::{path::Path, sync::Arc, time::Duration};
 
 use secrecy::ExposeSecret;
 use troupe_assistant::conversation::{ApprovalPolicy, ConversationSettings, TurnLimits};
@@ -171,6 +171,7 @@ pub fn upstreams(
         orphan_guard: orphan_guard(data),
         installations: Arc::new(Installations::new(data)),
         package_locks: Some(Arc::new(package_locks)),
+        library_age_min: Duration::from_hours(24 * settings.library_age_days_min.get()),
         stored_lists: Some(Arc::new(stored_lists)),
         stored_sessions: Some(Arc::new(sessions)),
         server_files: Some(Arc::new(ServerFiles::new(

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use serde::{Deserialize, Serialize};
 use utoipa::{IntoParams, ToSchema};
 
+use super::libraries::InstalledPackage;
 use super::manifest::ServerJson;
 use super::name::ServerName;
 use super::official::OfficialStatus;
@@ -196,6 +197,17 @@ pub struct Upgrade {
     /// Return to the version, values, arguments and permissions from before the last upgrade.
     #[cfg_attr(test, ts(as = "Option<bool>"))]
     pub undo: bool,
+    /// Bring back the home folders from before the upgrade that is being undone, or that was undone last.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    #[cfg_attr(test, ts(as = "Option<bool>"))]
+    pub restore_files: bool,
+    /// Keep the command of a sandboxed package, and resolve its libraries anew. The server need not be from a catalogue.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    #[cfg_attr(test, ts(as = "Option<bool>"))]
+    pub libraries: bool,
+    /// Time as of which `libraries` resolves them. Default: `upstream.library_age_days_min` ago.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub libraries_as_of: Option<Timestamp>,
     /// Values of inputs to set. Other inputs keep their values.
     #[cfg_attr(test, ts(as = "Option<BTreeMap<String, ClearText>>"))]
     pub values: BTreeMap<String, ClearText>,
@@ -222,6 +234,15 @@ pub struct UpgradeReport {
     pub permissions: Difference,
     /// Changes of the tools, by name; `null` if the versions could not be compared.
     pub tools: Option<Difference>,
+    /// Changes of the libraries, with their versions; `null` if they could not be compared.
+    #[serde(default)]
+    pub libraries: Option<Difference>,
+    /// The package after the upgrade, for a sandboxed server that has answered.
+    #[serde(default)]
+    pub package: Option<InstalledPackage>,
+    /// Whether the new version has passed a test. If not, `notes` has the reason.
+    #[serde(default)]
+    pub is_tested: bool,
     /// Required inputs without a value.
     pub missing: Vec<SetupInput>,
     /// Warnings, and the reason why the tools were not compared.

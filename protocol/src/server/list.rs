@@ -99,6 +99,18 @@ pub struct ServerDetail {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[cfg_attr(test, ts(optional, as = "Option<Vec<SandboxRefusal>>"))]
     pub refusals: Vec<SandboxRefusal>,
+    /// The package of a sandboxed server, once the server has answered. Only administrators see it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(test, ts(optional))]
+    pub package: Option<super::InstalledPackage>,
+    /// Whether the command names a package without a version, and no sandbox locks it. A failover can then change its version.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    #[cfg_attr(test, ts(optional, as = "Option<bool>"))]
+    pub is_unpinned: bool,
+    /// In the response to a registration or installation: permissions for its paths and URLs that the sandbox lacks.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(test, ts(optional))]
+    pub proposed_permissions: Option<super::Sandbox>,
     /// Nodes of a server that is a process; absent until it has one. Only operators and administrators see them.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[cfg_attr(test, ts(optional))]

@@ -11,6 +11,7 @@ use utoipa::ToSchema;
 use super::catalog::Origin;
 use super::grpc::GrpcDescriptors;
 use super::hidden_args;
+use super::libraries::{LastUpgrade, Libraries};
 use super::placement::DataPath;
 use super::sandbox::Sandbox;
 use crate::access::{SecretName, SecretTemplate};
@@ -88,6 +89,13 @@ pub struct Operation {
     /// Permissions of a process in its sandbox; absent without a sandbox.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub sandbox: Option<Sandbox>,
+    /// How the libraries of a sandboxed package are resolved.
+    #[serde(default, skip_serializing_if = "Libraries::is_default")]
+    #[cfg_attr(test, ts(as = "Option<Libraries>", optional))]
+    pub libraries: Libraries,
+    /// The last upgrade of a process, which can be undone.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub last_upgrade: Option<LastUpgrade>,
     /// Time without calls after which a process stops, in milliseconds. Default: the process keeps running.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[cfg_attr(test, ts(type = "number"))]

@@ -1,4 +1,4 @@
-//! How the list of an MCP registry is read, page by page. Catalogues and `troupe server import` send the requests.
+//! How the list of an MCP registry is read, page by page.
 
 use std::time::Duration;
 

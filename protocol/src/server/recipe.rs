@@ -7,11 +7,14 @@ use utoipa::ToSchema;
 
 use super::manifest::ServerJson;
 use super::sandbox::Sandbox;
+use crate::time::Timestamp;
 
 /// The name under which a new cluster has the built-in catalogue.
 pub const BUILTIN_CATALOG: &str = "builtin";
 /// The key of a [`Recipe`] in the `_meta` of a manifest. Only the built-in catalogue may have it, because it grants permissions.
 pub const META_RECIPE: &str = "troupe.registry/recipe";
+/// The key of the time of a recipe's test. Not a field of the recipe, because release 0.4 refuses unknown ones.
+const META_TESTED_AT: &str = "troupe.registry/tested-at";
 
 /// How a well-known server is installed.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
@@ -46,6 +49,12 @@ pub enum InputPermission {
 }
 
 impl ServerJson {
+    /// The time as of which the libraries of a recipe were tested.
+    pub fn tested_at(&self) -> Option<Timestamp> {
+        self.recipe()?;
+        serde_json::from_str(self.meta.get(META_TESTED_AT)?.as_str()).ok()
+    }
+
     /// The recipe, if this is an entry of the built-in catalogue.
     pub fn recipe(&self) -> Option<Recipe> {
         serde_json::from_str(self.meta.get(META_RECIPE)?.as_str()).ok()

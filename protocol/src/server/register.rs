@@ -15,6 +15,7 @@ use super::operation::{Accounts, McpGeneration, Sharing};
 use super::sandbox::SandboxChange;
 pub use crate::access::ClearText;
 use crate::access::SecretName;
+use crate::time::Timestamp;
 
 /// Request to register a server. Set `url`, `command`, `openapi`, `grpc` or `manifest`. With only a manifest, Troupe
 /// uses its remotes and packages.
@@ -124,6 +125,10 @@ pub struct NewServer {
     /// Sandbox for a command, with its permissions. Default: no sandbox.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub sandbox: Option<SandboxChange>,
+    /// Time as of which the libraries of a sandboxed package are resolved, such as `"2026-12-01T00:00:00Z"`. Default: the
+    /// installation chooses it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub libraries_as_of: Option<Timestamp>,
     /// Time without calls after which a command stops, in milliseconds. Default: the process keeps running.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[cfg_attr(test, ts(type = "number"))]
@@ -349,6 +354,10 @@ pub struct ImportSource {
     /// Absolute path of the project's folder on the node's machine, to which relative paths in the file refer.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub folder: Option<String>,
+    /// Run the commands in the sandbox, where they can read the paths and reach the URLs in their entries.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    #[cfg_attr(test, ts(as = "Option<bool>"))]
+    pub sandbox: bool,
 }
 
 fn optional_text_or_json<'de, D: serde::Deserializer<'de>>(

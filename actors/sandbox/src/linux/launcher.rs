@@ -10,7 +10,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use parking_lot::Mutex;
-use rustix::process::getegid;
+use rustix::process::{getegid, geteuid};
 use tempfile::TempPath;
 use tokio::io::{AsyncReadExt, AsyncWriteExt, Interest};
 use tokio::net::{TcpListener, UnixListener, UnixStream};
@@ -22,7 +22,7 @@ use super::network::{self, Gate};
 use super::package::{Layer, Overlay};
 use super::paths::{Access, Paths};
 use super::{Doing, Plan, RESTRICTED, Refusals, enter, private_folder, receive, search_path, temporary};
-use crate::{COMMAND, HostRule, OnRefusal, Request};
+use crate::{COMMAND, HostRule, OnRefusal, Request, WriteAccess};
 
 const RESTRICTED_WITHIN: Duration = Duration::from_secs(30);
 /// Maximum number of different refusals that are reported for one process.
@@ -188,6 +188,9 @@ impl Launcher {
     /// Fails if a restriction cannot be enforced, or a permission cannot be given.
     pub async fn prepare(&self, mut request: Request, on_refusal: OnRefusal) -> Result<Launch, String> {
         let support = self.support().await?;
+        if matches!(request.write_access, WriteAccess::Copies(_)) && !support.has_namespaces {
+            return Err("a copy of an allowed path needs user namespaces".to_owned());
+        }
         let hosts = request.allowed.allow_hosts.iter().map(|host| host.parse());
         let hosts: Vec<HostRule> = hosts
             .collect::<Result<_, _>>()
@@ -224,6 +227,10 @@ impl Launcher {
                 .for_each(&*on_refusal);
             let mut env = request.env;
             env.insert("HOME".to_owned(), home.display().to_string());
+            if !has_user_name() {
+                env.entry("USER".to_owned())
+                    .or_insert_with(|| "troupe".to_owned());
+            }
             if let Some(port) = proxy_port {
                 env.extend(network::proxy_variables(port));
             }
@@ -278,6 +285,15 @@ impl Launcher {
             held: Held::default(),
         })
     }
+}
+
+/// A pod may run with a user ID that its image does not know. Programs then look for the name in `USER`.
+fn has_user_name() -> bool {
+    let id = geteuid().as_raw().to_string();
+    let accounts = std::fs::read_to_string("/etc/passwd").unwrap_or_default();
+    accounts
+        .lines()
+        .any(|account| account.split(':').nth(2) == Some(&id))
 }
 
 fn once_each(on_refusal: OnRefusal) -> OnRefusal {

@@ -1,5 +1,6 @@
 //! The sandbox on Linux.
 
+mod copy;
 mod enter;
 mod launcher;
 mod network;
@@ -21,6 +22,7 @@ use rustix::net::{RecvAncillaryBuffer, RecvAncillaryMessage, RecvFlags, recvmsg}
 use serde::{Deserialize, Serialize};
 use troupe_protocol::server::SandboxSupport;
 
+pub use copy::copy_missing;
 pub use enter::{restrict_to_streams, serve};
 pub use launcher::{Launch, Launcher, Running};
 pub use refusals::Refusals;

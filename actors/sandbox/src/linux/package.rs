@@ -97,6 +97,9 @@ impl Layer {
             .entry("PYTHONDONTWRITEBYTECODE".to_owned())
             .or_insert_with(|| "1".to_owned());
         if self.is_alone {
+            if let Some(python_folder) = &request.python_folder {
+                self.follow_python(python_folder)?;
+            }
             let found = entries(&self.folder)?;
             self.warning = self.hidden_files(&found);
             if self.has_overlay || !self.is_filled() || self.lacks_files()? {
@@ -124,6 +127,33 @@ impl Layer {
             return Err(io::Error::other(NO_OVERLAY));
         }
         Ok(None)
+    }
+
+    /// Moves what the program has written under other versions of Python to the folder of this one.
+    fn follow_python(&self, current: &Path) -> io::Result<()> {
+        let found = entries(&self.folder)?;
+        let mut former = Vec::new();
+        for (path, metadata) in &found {
+            if path == current && !metadata.is_dir() {
+                return Ok(());
+            }
+            // `python3.11` and `python3.12` differ in their extensions.
+            if metadata.is_dir() && path != current && path.with_extension("") == current.with_extension("") {
+                former.push(self.folder.join(path));
+            }
+        }
+        if former.is_empty() {
+            return Ok(());
+        }
+        // A moved copy would count as a written file.
+        self.keep_only_written(&found)?;
+        for folder in former.iter().filter(|folder| folder.exists()) {
+            fs::create_dir_all(self.folder.join(current))?;
+            move_missing(folder, &self.folder.join(current))?;
+            // It stays if both versions have a file of the same name.
+            let _ = fs::remove_dir(folder);
+        }
+        Ok(())
     }
 
     /// The folder that stands in for the package, if any.

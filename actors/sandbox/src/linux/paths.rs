@@ -10,7 +10,7 @@ use std::path::{Component, Path, PathBuf};
 use serde::{Deserialize, Serialize};
 
 use super::package::Overlay;
-use crate::Request;
+use crate::{Request, WriteAccess};
 
 /// Programs, libraries, and the public settings that they read. Most of `/etc` is not among them.
 const SYSTEM: &str = "/usr /bin /sbin /lib /lib32 /lib64 /nix/store /sys/devices/system/cpu /etc/alternatives \
@@ -57,6 +57,8 @@ pub(super) struct Paths {
     /// Folders such as `/tmp` that a mount namespace has for itself, with the real folders behind them.
     pub temporary: BTreeMap<PathBuf, PathBuf>,
     pub overlay: Option<Overlay>,
+    /// Granted paths for which a mount namespace shows a copy, with that copy.
+    pub copies: BTreeMap<PathBuf, PathBuf>,
     /// The allowed paths that can be or hold sockets of other programs.
     pub shared: Vec<PathBuf>,
     /// The node's data folder.
@@ -110,8 +112,26 @@ impl Paths {
                 paths.allow(Path::new(path), access, &allowed.allow_write)?;
             }
         }
+        paths.limit_writes(&request.write_access);
         paths.emptied = unwanted_installers(request, search_path);
         Ok(paths)
+    }
+
+    /// Sockets and devices hold no files, and stay usable.
+    fn limit_writes(&mut self, write_access: &WriteAccess) {
+        match write_access {
+            WriteAccess::Real => return,
+            WriteAccess::ReadOnly => {}
+            WriteAccess::Copies(copies) => self.copies.clone_from(copies),
+        }
+        for (path, access) in &mut self.granted {
+            if *access == Access::Write
+                && (path.is_dir() || path.is_file())
+                && !self.copies.contains_key(path)
+            {
+                *access = Access::Read;
+            }
+        }
     }
 
     fn allow(&mut self, path: &Path, access: Access, writable: &[String]) -> Result<(), String> {
@@ -124,7 +144,10 @@ impl Paths {
         }
         let shown = path.display();
         let missing = || {
-            format!("the allowed path {shown} does not exist on this node; create it, or allow its folder")
+            let folder = path.parent().unwrap_or(path).display();
+            format!(
+                "the allowed path {shown} does not exist on this node; create it, or let the server create it with --allow-write {folder}"
+            )
         };
         let real = self.resolve(path).ok_or_else(missing)?;
         if real.starts_with(&self.hidden) || self.hidden.starts_with(&real) {
@@ -362,7 +385,7 @@ mod tests {
             allowed: Sandbox {
                 allow_read: list(read),
                 allow_write: list(write),
-                allow_hosts: Vec::new(),
+                ..Sandbox::default()
             },
             ..Request::default()
         };

@@ -1,6 +1,6 @@
 //! What a sandbox has refused to a running program.
 
-use std::path::PathBuf;
+use std::path::Path;
 use std::sync::Arc;
 use std::time::Instant;
 
@@ -8,23 +8,28 @@ use super::network::Gate;
 use super::paths::Paths;
 use crate::Refusal;
 
-/// Finds the refusals behind a program's errors, also after its end.
+/// The refusals of a program's sandbox, also after its end.
 pub struct Refusals {
     pub(super) paths: Paths,
     pub(super) gate: Arc<Gate>,
 }
 
 impl Refusals {
-    /// Reports the paths in an error message, and those that the failed call has `named`, that the sandbox does not allow.
-    pub fn read_error(&self, text: &str, named: &[PathBuf]) {
-        for refusal in self.paths.refusals_in(text, named) {
+    /// Reports a path that a call names, if the sandbox hides it. With `may_lack_write`, also one that the program can only read.
+    pub fn report(&self, path: &Path, may_lack_write: bool) {
+        if let Some(refusal) = self.paths.refusal_of(path, may_lack_write) {
             self.gate.report(refusal);
         }
     }
 
-    /// The refusals of the `named` paths, whether or not these exist.
-    pub fn presumed(&self, text: &str, named: &[PathBuf]) -> Vec<Refusal> {
-        self.paths.presumed_refusals(text, named)
+    /// Whether a path exists, and the program cannot read it.
+    pub fn hides(&self, path: &Path) -> bool {
+        self.paths.unreadable(path).is_some()
+    }
+
+    /// The refusal of a path, whether or not it exists.
+    pub fn presumed(&self, path: &Path, may_lack_write: bool) -> Option<Refusal> {
+        self.paths.presumed_refusal(path, may_lack_write)
     }
 
     /// The hosts and paths that were reported since this time, the latest first.

@@ -2,6 +2,7 @@
 #
 # Each has a test in tests/e2e/gateway/catalog/recipes. Run `make test-catalog` after a change. For a new version, also look for new
 # telemetry and update checks: the fixed variables and arguments turn them off.
+# `tested-at` is the date as of which the libraries are resolved: set it to the day of that test.
 
 # The browsers run without Chromium's own sandbox, which cannot start inside Troupe's.
 - name: com.microsoft/playwright
@@ -24,6 +25,7 @@
           format: filepath
           default: /usr/bin/chromium
   _meta:
+    troupe.registry/tested-at: "2026-12-31T00:00:00Z"
     troupe.registry/recipe:
       category: Browsers
       is_tested: true
@@ -65,6 +67,7 @@
         - { name: CHROME_DEVTOOLS_MCP_NO_USAGE_STATISTICS, value: "1" }
         - { name: CHROME_DEVTOOLS_MCP_NO_UPDATE_CHECKS, value: "1" }
   _meta:
+    troupe.registry/tested-at: "2026-12-31T00:00:00Z"
     troupe.registry/recipe:
       category: Browsers
       is_tested: true
@@ -99,6 +102,7 @@
           isRequired: true
           isSecret: true
   _meta:
+    troupe.registry/tested-at: "2026-12-31T00:00:00Z"
     troupe.registry/recipe:
       category: Databases
       is_tested: true
@@ -126,6 +130,7 @@
         - { name: MCP_DB_PATH, value: data.duckdb }
         - { name: FASTMCP_CHECK_FOR_UPDATES, value: "off" }
   _meta:
+    troupe.registry/tested-at: "2026-12-31T00:00:00Z"
     troupe.registry/recipe:
       category: Databases
       is_tested: true
@@ -158,6 +163,7 @@
           description: Password of the database
           isSecret: true
   _meta:
+    troupe.registry/tested-at: "2026-12-31T00:00:00Z"
     troupe.registry/recipe:
       category: Databases
       is_tested: true
@@ -196,6 +202,7 @@
           description: "Absolute path of the database file. Default: a file in the private home folder"
           format: filepath
   _meta:
+    troupe.registry/tested-at: "2026-12-31T00:00:00Z"
     troupe.registry/recipe:
       category: Databases
       is_tested: true
@@ -223,6 +230,7 @@
           isRequired: true
           format: filepath
   _meta:
+    troupe.registry/tested-at: "2026-12-31T00:00:00Z"
     troupe.registry/recipe:
       category: Development
       is_tested: true
@@ -258,6 +266,7 @@
       environmentVariables:
         - { name: SERENA_USAGE_REPORTING, value: "false" }
   _meta:
+    troupe.registry/tested-at: "2026-12-31T00:00:00Z"
     troupe.registry/recipe:
       category: Development
       is_tested: true
@@ -297,6 +306,7 @@
           format: filepath
         - { name: FRAMELINK_TELEMETRY, value: "off" }
   _meta:
+    troupe.registry/tested-at: "2026-12-31T00:00:00Z"
     troupe.registry/recipe:
       category: Development
       is_tested: true
@@ -316,6 +326,7 @@
       version: "2026.8.31"
       transport: { type: stdio }
   _meta:
+    troupe.registry/tested-at: "2026-12-31T00:00:00Z"
     troupe.registry/recipe:
       category: Development
       is_tested: true
@@ -338,6 +349,7 @@
       version: "1.2.3"
       transport: { type: stdio }
   _meta:
+    troupe.registry/tested-at: "2026-12-31T00:00:00Z"
     troupe.registry/recipe:
       category: Documentation
       is_tested: true
@@ -364,6 +376,7 @@
           isSecret: true
         - { name: OTEL_SDK_DISABLED, value: "true" }
   _meta:
+    troupe.registry/tested-at: "2026-12-31T00:00:00Z"
     troupe.registry/recipe:
       category: Documentation
       is_tested: true
@@ -388,6 +401,7 @@
           isRequired: true
           format: filepath
   _meta:
+    troupe.registry/tested-at: "2026-12-31T00:00:00Z"
     troupe.registry/recipe:
       category: Files
       is_tested: true
@@ -417,6 +431,7 @@
           isRequired: true
           format: filepath
   _meta:
+    troupe.registry/tested-at: "2026-12-31T00:00:00Z"
     troupe.registry/recipe:
       category: Files
       is_tested: true
@@ -453,6 +468,7 @@
           format: filepath
         - { name: ORT_DISABLE_TELEMETRY, value: "1" }
   _meta:
+    troupe.registry/tested-at: "2026-12-31T00:00:00Z"
     troupe.registry/recipe:
       category: Files
       is_tested: true
@@ -472,6 +488,7 @@
       version: "2026.8.31"
       transport: { type: stdio }
   _meta:
+    troupe.registry/tested-at: "2026-12-31T00:00:00Z"
     troupe.registry/recipe:
       category: Knowledge
       is_tested: true
@@ -504,6 +521,7 @@
         - { name: HF_HUB_DISABLE_TELEMETRY, value: "1" }
         - { name: ORT_DISABLE_TELEMETRY, value: "1" }
   _meta:
+    troupe.registry/tested-at: "2026-12-31T00:00:00Z"
     troupe.registry/recipe:
       category: Knowledge
       is_tested: true
@@ -535,6 +553,7 @@
           isRequired: true
           isSecret: true
   _meta:
+    troupe.registry/tested-at: "2026-12-31T00:00:00Z"
     troupe.registry/recipe:
       category: Knowledge
       is_tested: true
@@ -574,6 +593,7 @@
           description: URL of the API server, as in the current context of the kubeconfig file
           isRequired: true
   _meta:
+    troupe.registry/tested-at: "2026-12-31T00:00:00Z"
     troupe.registry/recipe:
       category: Operations
       is_tested: true
@@ -607,6 +627,7 @@
         - name: SENTRY_HOST
           description: "Host name of a self-hosted Sentry. Default: sentry.io"
   _meta:
+    troupe.registry/tested-at: "2026-12-31T00:00:00Z"
     troupe.registry/recipe:
       category: Operations
       is_tested: true
@@ -635,6 +656,7 @@
       environmentVariables:
         - { name: DISABLE_THOUGHT_LOGGING, value: "true" }
   _meta:
+    troupe.registry/tested-at: "2026-12-31T00:00:00Z"
     troupe.registry/recipe:
       category: Utilities
       is_tested: true
@@ -651,6 +673,7 @@
       version: "2026.10.19"
       transport: { type: stdio }
   _meta:
+    troupe.registry/tested-at: "2026-12-31T00:00:00Z"
     troupe.registry/recipe:
       category: Utilities
       is_tested: true
@@ -672,6 +695,7 @@
           description: Whether URLs can have private IP addresses. Each address also needs --allow-host
           format: boolean
   _meta:
+    troupe.registry/tested-at: "2026-12-31T00:00:00Z"
     troupe.registry/recipe:
       category: Web
       is_tested: true
@@ -698,6 +722,7 @@
         - { name: FIRECRAWL_NO_SEARCH_FEEDBACK, value: "1" }
         - { name: FIRECRAWL_NO_ENDPOINT_FEEDBACK, value: "1" }
   _meta:
+    troupe.registry/tested-at: "2026-12-31T00:00:00Z"
     troupe.registry/recipe:
       category: Web
       is_tested: true
@@ -731,6 +756,7 @@
           isRequired: true
           isSecret: true
   _meta:
+    troupe.registry/tested-at: "2026-12-31T00:00:00Z"
     troupe.registry/recipe:
       category: Web
       is_tested: true

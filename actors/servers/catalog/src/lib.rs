@@ -7,7 +7,8 @@
 //! - here: the records; `reading`: adding and refreshing; `actor`: doing so in the background; `source`: the pages of a registry
 //! - `draft`: a new copy; `copy`: reading one; `index`: its search; `copies`: the files of this node; `builtin`: the recipes
 //! - `browse`: entries and warnings; `names`: short names
-//! - `installer`: installing and upgrading; `requests`: what users ask for; `setup`: catalogues as a setup has them
+//! - `installer`: installing and testing; `upgrade`: planning an upgrade; `switch`: carrying it out, or going back
+//! - `requests`: what users ask for; `setup`: catalogues as a setup has them
 //!
 //! State: replicated (trees `catalogs` and `catalog_requests`); copies local.
 
@@ -25,6 +26,8 @@ mod reading;
 mod requests;
 mod setup;
 mod source;
+mod switch;
+mod upgrade;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
@@ -43,10 +46,12 @@ pub use builtin::keeps_no_files;
 use copies::Held;
 pub use error::CatalogError;
 use requests::StoredRequest;
+pub use source::download;
 use source::{Position, Source};
 use troupe_blobs::{BlobService, RecordedBlobs};
 use troupe_cluster::ClusterHandle;
 use troupe_connections::upstream::UpstreamsHandle;
+use troupe_placement::PlacementHandle;
 use troupe_registry::RegistryHandle;
 use troupe_runtime::Deadline;
 use troupe_secrets::vault::VaultHandle;
@@ -129,6 +134,7 @@ pub struct CatalogParts {
     pub vault: VaultHandle,
     pub registry: RegistryHandle,
     pub upstreams: UpstreamsHandle,
+    pub placement: PlacementHandle,
 }
 
 /// Reads and changes catalogues, and installs their entries.
@@ -143,6 +149,8 @@ pub struct Catalogs {
     changing: tokio::sync::Mutex<()>,
     /// The servers that are being installed.
     installing: parking_lot::Mutex<BTreeSet<ServerName>>,
+    /// Upgrades that have passed their test. They go on without their caller, who would leave them half done.
+    switches: parking_lot::Mutex<tokio::task::JoinSet<()>>,
 }
 
 impl Catalogs {
@@ -157,6 +165,7 @@ impl Catalogs {
             copies: ArcSwap::default(),
             changing: tokio::sync::Mutex::default(),
             installing: parking_lot::Mutex::default(),
+            switches: parking_lot::Mutex::default(),
         });
         catalogs.parts.blobs.register(Arc::<Self>::downgrade(&catalogs));
         catalogs

@@ -22,6 +22,7 @@ use crate::{CatalogError, blocking};
 
 /// Of 100 versions each.
 const PAGES_MAX: usize = 5_000;
+const IMPORT_PAGES_MAX: usize = 100;
 /// Increments overlap by this time, because the registry has another clock.
 const OVERLAP_MS: i64 = 600_000;
 
@@ -140,6 +141,54 @@ impl Source {
             }
         }
     }
+}
+
+/// The text at a URL, for `troupe server import`. The pages of a registry's list are combined.
+///
+/// # Errors
+/// When a request fails, or the text is too large for an import.
+pub async fn download(url: &Url) -> Result<String, DownloadError> {
+    let failed = |failure: Failure| DownloadError::Failed(failure.reason);
+    let client = http_client::for_download(url).map_err(DownloadError::Failed)?;
+    let headers = HeaderMap::new();
+    // Another parameter would invalidate the signed URL of a file.
+    let first = if url.path().ends_with("/servers") {
+        page_url(url, None)
+    } else {
+        url.clone()
+    };
+    let content = get(&client, &first, &headers, false).await.map_err(failed)?;
+    let page = ListPage::parse(&content).filter(|page| page.cursor.is_some());
+    let Some(ListPage { mut entries, cursor }) = page else {
+        return String::from_utf8(content).map_err(|_| DownloadError::NoText);
+    };
+    let mut at = Position {
+        pass: Pass::All,
+        cursor,
+        pages: 1,
+    };
+    while at.cursor.is_some() {
+        if at.pages == IMPORT_PAGES_MAX {
+            return Err(DownloadError::TooLong);
+        }
+        let page = at.page(&client, url, &headers, true).await.map_err(failed)?;
+        entries.extend(page.entries);
+        at.cursor = page.cursor;
+        at.pages += 1;
+    }
+    Ok(serde_json::json!({ "servers": entries }).to_string())
+}
+
+#[derive(Debug, thiserror::Error)]
+pub enum DownloadError {
+    #[error("cannot download the servers: {0}")]
+    Failed(String),
+    #[error("the downloaded file is not UTF-8 text")]
+    NoText,
+    #[error(
+        "the list has more than {IMPORT_PAGES_MAX} pages; import fewer servers at once, for example with ?search=TEXT in the URL"
+    )]
+    TooLong,
 }
 
 /// The versions that one walk through the pages asks for.

@@ -1,9 +1,10 @@
 //! The settings of a connection beside its transport.
 
+use std::path::PathBuf;
 use std::time::Duration;
 
 use troupe_protocol::mcp::Era;
-use troupe_protocol::server::{McpGeneration, Operation, Sandbox, Sharing, Transport};
+use troupe_protocol::server::{Libraries, McpGeneration, Operation, Sandbox, Sharing, Transport};
 use troupe_protocol::time::Timestamp;
 
 /// The settings of a connection beside its transport. A change restarts the server.
@@ -22,6 +23,8 @@ pub struct ConnectOptions {
     pub pass_headers: Vec<String>,
     pub sandbox: Option<Sandbox>,
     pub kept_files: KeptFiles,
+    pub libraries: Libraries,
+    pub test_files: TestFiles,
     /// Whether a process that has just answered gets time to save before it is stopped.
     pub may_save_late: bool,
     /// Time without calls after which a process stops.
@@ -98,6 +101,18 @@ pub enum KeptFiles {
     },
 }
 
+/// The files of a sandboxed server in a test.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub enum TestFiles {
+    /// An empty home. The allowed paths stay unchanged.
+    #[default]
+    Empty,
+    /// A copy of the home and the layer in this folder. The allowed paths stay unchanged.
+    CopyOf(PathBuf),
+    /// An empty home and the real allowed paths: the first start of a new server that cannot be tested.
+    FirstStart,
+}
+
 fn session_sharing(operation: &Operation) -> Option<Sharing> {
     if !matches!(
         operation.transport,
@@ -123,6 +138,8 @@ impl ConnectOptions {
             pass_headers: operation.pass_headers.clone(),
             sandbox: operation.sandbox.clone(),
             kept_files: KeptFiles::Nothing,
+            libraries: operation.libraries,
+            test_files: TestFiles::default(),
             may_save_late: !operation.stateless,
             idle_stop: operation.idle_stop_ms.map(Duration::from_millis),
         }

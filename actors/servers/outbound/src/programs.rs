@@ -1,5 +1,9 @@
 //! Programs that start many MCP servers: how to install them, and which of them install packages.
 
+use std::path::{Path, PathBuf};
+
+/// Extensions of the files that interpreters run.
+const SCRIPTS: [&str; 9] = ["cjs", "jar", "js", "mjs", "php", "py", "rb", "sh", "ts"];
 /// Programs that may install packages before they start a server.
 const PACKAGE_TOOLS: [&str; 24] = [
     "bun", "bunx", "cargo", "deno", "dnx", "docker", "dotnet", "go", "jbang", "mcpb", "mvn", "nerdctl",
@@ -32,6 +36,16 @@ pub fn installs_packages(command: &str, args: &[String]) -> bool {
 pub fn is_for_installation(name: &str) -> bool {
     let name = name.to_ascii_uppercase();
     TOOL_VARIABLES.iter().any(|start| name.starts_with(start))
+}
+
+/// The script among the arguments of an interpreter.
+pub fn script_of(args: &[String], cwd: Option<&str>) -> Option<PathBuf> {
+    let is_script = |path: &&Path| {
+        path.extension()
+            .is_some_and(|own| SCRIPTS.iter().any(|known| own == *known))
+    };
+    let script = args.iter().map(Path::new).find(is_script)?;
+    Some(Path::new(cwd.unwrap_or_default()).join(script))
 }
 
 fn is_package_tool(word: &str) -> bool {

@@ -2,6 +2,8 @@
 
 use std::path::Path;
 
+use troupe_protocol::server::Transport;
+
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Tool {
     Npm,
@@ -43,10 +45,11 @@ const IGNORED: [&str; 6] = ["-y", "--yes", "--no", "--isolated", "--no-env-file"
 const UNSUPPORTED: [&str; 4] = ["--call", "--workspace", "--env-file", "--directory"];
 /// Options whose value is the next argument. The tool gets any other option that has its value after `=`.
 const NPM_VALUED: &str = "--registry --reg --cache --userconfig --globalconfig --loglevel --tag --before --min-release-age --cafile \
-    --proxy --https-proxy --noproxy --omit --include --python";
+    --proxy --https-proxy --noproxy --omit --include --python --allow-scripts";
 const NPM_SWITCHES: &str = "-q --quiet -s --silent -d -dd -ddd --verbose -f --force -g --global --ignore-scripts --foreground-scripts \
     --prefer-online --prefer-offline --offline --prefer-dedupe --legacy-peer-deps --strict-peer-deps --engine-strict --strict-ssl \
-    --production --optional --install-links --bin-links --audit --fund --progress --color --json --timing --update-notifier";
+    --production --optional --install-links --bin-links --audit --fund --progress --color --json --timing --update-notifier \
+    --strict-allow-scripts --dangerously-allow-all-scripts";
 const UV_VALUED: &str = "--python -p --python-preference --python-platform --with -w --with-requirements --with-editable --index \
     --index-url -i --default-index --extra-index-url --find-links -f --index-strategy --keyring-provider --prerelease --resolution \
     --fork-strategy --exclude-newer --exclude-newer-package --constraints -c --build-constraints -b --overrides --torch-backend \
@@ -70,7 +73,22 @@ pub struct Runner {
     unknown: Option<String>,
 }
 
+/// A package that a command line names in a registry.
+#[derive(Debug, PartialEq, Eq)]
+pub struct NamedPackage<'a> {
+    pub name: &'a str,
+    /// Whether the command line names one version, and no range or tag.
+    pub is_pinned: bool,
+}
+
 impl Runner {
+    pub fn of_transport(transport: Option<&Transport>) -> Option<Self> {
+        match transport? {
+            Transport::Stdio { command, args, .. } => Self::of(command, args),
+            _ => None,
+        }
+    }
+
     pub fn of(command: &str, args: &[String]) -> Option<Self> {
         let (tool, selectors): (_, &[&str]) = match Path::new(command).file_name()?.to_str()? {
             "npx" => (Tool::Npm, &["--package", "-p"]),
@@ -128,6 +146,46 @@ impl Runner {
         ))
     }
 
+    /// The first package; `None` if it is named by a URL or a path.
+    pub fn package(&self) -> Option<NamedPackage<'_>> {
+        let wanted = self.packages.first()?;
+        let is_scoped = self.tool == Tool::Npm && wanted.starts_with('@');
+        let is_location = wanted.contains(':') || wanted.starts_with('.');
+        if is_location || wanted.matches('/').count() > usize::from(is_scoped) {
+            return None;
+        }
+        let mut ends = wanted.match_indices(['@', '=', '<', '>', '~', '!', '[', ' ']);
+        let end = ends.find(|(at, _)| *at > 0).map_or(wanted.len(), |(at, _)| at);
+        let (name, rest) = wanted.split_at(end);
+        let version = rest.rsplit(']').next()?.trim_start_matches(['@', '=', ' ', 'v']);
+        let is_pinned = match self.tool {
+            Tool::Npm => semver::Version::parse(version).is_ok(),
+            Tool::Uv => version.starts_with(|c: char| c.is_ascii_digit()) && !version.contains(['*', ',']),
+        };
+        Some(NamedPackage { name, is_pinned })
+    }
+
+    /// The options without those of these names, and without their values.
+    pub fn options_without(&self, names: &[&str]) -> Vec<String> {
+        let mut kept = Vec::new();
+        let mut words = self.options.iter();
+        while let Some(word) = words.next() {
+            let mut option = vec![word.clone()];
+            if self.tool.takes_value(word) == Some(true) {
+                option.extend(words.next().cloned());
+            }
+            let name = if word.starts_with("--") {
+                word.split('=').next()
+            } else {
+                word.get(..2)
+            };
+            if !name.is_some_and(|name| names.contains(&name)) {
+                kept.extend(option);
+            }
+        }
+        kept
+    }
+
     /// The last value of the option with these names.
     pub fn value_of(&self, names: &[&str]) -> Option<String> {
         let words: Vec<&str> = self.options.iter().flat_map(|word| word.splitn(2, '=')).collect();
@@ -177,12 +235,39 @@ mod tests {
         assert_eq!(parts("node a.js"), None);
     }
 
+    fn runner(line: &str) -> Runner {
+        let words: Vec<String> = line.split(' ').map(str::to_owned).collect();
+        Runner::of(&words[0], &words[1..]).unwrap()
+    }
+
+    #[test]
+    fn only_one_exact_version_pins_a_package() {
+        for (line, expected) in [
+            ("npx @a/b@1.0.0", Some(("@a/b", true))),
+            ("npx @a/b", Some(("@a/b", false))),
+            ("npx a@1", Some(("a", false))),
+            ("npx a@latest", Some(("a", false))),
+            ("npx owner/repository", None),
+            ("uvx a[all]==1.0", Some(("a", true))),
+            ("uvx a@2025.9.25", Some(("a", true))),
+            ("uvx --from a>=1 b", Some(("a", false))),
+            ("uvx a==1.*", Some(("a", false))),
+            ("uvx --from git+https://git.example/a b", None),
+        ] {
+            let expected = expected.map(|(name, is_pinned)| NamedPackage { name, is_pinned });
+            assert_eq!(runner(line).package(), expected, "{line}");
+        }
+    }
+
+    #[test]
+    fn an_option_is_left_out_with_its_value() {
+        let runner = runner("uvx -p3.12 --with x -q --with=y --index z a");
+        assert_eq!(runner.options_without(&["-p", "--with"]), ["-q", "--index", "z"]);
+    }
+
     #[test]
     fn an_option_is_refused_unless_its_extent_is_known() {
-        let refusal = |line: &str| {
-            let words: Vec<String> = line.split(' ').map(str::to_owned).collect();
-            Runner::of(&words[0], &words[1..]).unwrap().refusal()
-        };
+        let refusal = |line: &str| runner(line).refusal();
         assert!(refusal("npx --new x a").unwrap().contains("--new=VALUE"));
         assert!(refusal("npx --call=x a").unwrap().contains("remove it"));
         assert_eq!(refusal("npx --new=x --no-fund a --other"), None);

@@ -13,7 +13,7 @@ use troupe_runtime::Deadline;
 
 use crate::error::PlacementError;
 use crate::needs::Needs;
-use crate::shared::Shared;
+use crate::shared::{InstalledAhead, Shared};
 
 const LOOK_EVERY: Duration = Duration::from_secs(1);
 const TIDY_EVERY: Duration = Duration::from_secs(5);
@@ -148,16 +148,24 @@ impl Shared {
             return Ok(());
         };
         let local = self.local(name);
-        let is_done = |(revision, again_at): (u64, Option<Instant>)| {
-            revision == entry.revision && again_at.is_none_or(|at| Instant::now() < at)
+        let has_lock = || self.registry.installed_package(&entry).is_some();
+        let is_done = |last: InstalledAhead| {
+            last.revision == entry.revision
+                && last.again_at.is_none_or(|at| Instant::now() < at)
+                && (last.had_lock || !has_lock())
         };
         if local.installed.lock().is_some_and(is_done) {
             return Ok(());
         }
         let _turn = self.installing.acquire().await;
+        let had_lock = has_lock();
         let installed = self.upstreams.install_packages(name).await;
         let again_at = installed.is_err().then(|| Instant::now() + INSTALL_AGAIN_AFTER);
-        *local.installed.lock() = Some((entry.revision, again_at));
+        *local.installed.lock() = Some(InstalledAhead {
+            revision: entry.revision,
+            had_lock,
+            again_at,
+        });
         installed.map_err(|error| PlacementError::Start(error.code().to_string()))
     }
 }

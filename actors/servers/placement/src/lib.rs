@@ -37,13 +37,13 @@ use std::time::SystemTime;
 use troupe_blobs::BlobOwner;
 use troupe_connections::upstream::Homes;
 use troupe_protocol::api::Warning;
-use troupe_protocol::server::{ServerMove, ServerName, ServerPlacement};
+use troupe_protocol::server::{ServerEntry, ServerMove, ServerName, ServerPlacement};
 use troupe_runtime::{
     Actor, ActorError, ActorPath, ChildSpec, Context, Deadline, Mailbox, NoMessage, System,
 };
 
 pub use error::PlacementError;
-pub use home::{SavedHome, SavedHomes};
+pub use home::{HomeSnapshots, SavedHome, SavedHomes};
 pub use record::{FILES_TREE, FilesRecord, home_of, open_trees};
 pub use shared::PlacementParts;
 
@@ -109,6 +109,11 @@ impl PlacementHandle {
     /// When there is no such copy, or the server's node does not answer.
     pub async fn revert_files(&self, name: &ServerName) -> Result<(), PlacementError> {
         self.0.revert_files(name).await
+    }
+
+    /// The homes of a server on this node, for an upgrade; `None` if it has none here.
+    pub fn snapshots(&self, server: &ServerEntry) -> Option<HomeSnapshots> {
+        HomeSnapshots::of(&self.0, server)
     }
 
     /// Deletes expired belongings and renews the copies of changed homes, ahead of the timers.

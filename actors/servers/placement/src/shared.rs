@@ -74,8 +74,18 @@ pub(crate) struct LocalServer {
     pub copy_state: Mutex<Arc<CopyState>>,
     /// The [`Placement::since`] for which this node has claimed the files, and the homes among them.
     pub claimed: Mutex<Option<(Timestamp, Option<HomesInUse>)>>,
-    /// The revision of the server's entry for which its packages were installed, and when to try again if that failed.
-    pub installed: Mutex<Option<(u64, Option<Instant>)>>,
+    pub installed: Mutex<Option<InstalledAhead>>,
+}
+
+/// The last installation of a server's packages before they were needed.
+#[derive(Clone, Copy)]
+pub(crate) struct InstalledAhead {
+    /// The revision of the server's entry.
+    pub revision: u64,
+    /// Whether the server had answered. Until then, the cluster may still agree on other versions.
+    pub had_lock: bool,
+    /// When to try again, if it has failed.
+    pub again_at: Option<Instant>,
 }
 
 pub(crate) fn now() -> Timestamp {

@@ -10,6 +10,7 @@ use troupe_store::{RecordBatch, StoreError};
 use crate::account_origin::account_origin;
 use crate::draft::seal::login_secret;
 use crate::error::RegistryError;
+use crate::package_locks::PACKAGE_LOCKS;
 use crate::record::ServerRecord;
 use crate::set_aside::{Reason, SetAside, SetAsideTree};
 use crate::state::{Change, RegistryState};
@@ -19,9 +20,8 @@ pub(crate) const VAULT: &str = "vault";
 pub(crate) const SECRET_PREFIX: &str = "secret/";
 /// The names of these secrets go on with `OWNER/SERVER/`.
 pub(crate) const ACCOUNTS: &str = "mine/of/";
-/// The keys of these three begin with `SERVER/`.
+/// The keys of these two, and of the package locks, begin with `SERVER/`.
 pub(crate) const ACCEPTED_TOOLS: &str = "tool_definitions";
-pub(crate) const PACKAGE_LOCKS: &str = "package_locks";
 pub(crate) const SERVER_LISTS: &str = "server_lists";
 
 /// The owner and the server of the account that has the secret with this name.

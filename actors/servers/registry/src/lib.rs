@@ -15,6 +15,7 @@
 //! - `setup`: servers as a setup has them, and many changes as one batch
 //! - `belongings`: what else is stored under a server's name; `set_aside`: where removals keep it; `account_origin`: who gets accounts
 //! - [`install`]: an entry of a catalogue as a server
+//! - [`proposal`]: the permissions that paths and URLs propose; [`package_locks`]: the installed versions
 //! - `view`, `list`, `search`, `official`: what can be read, as functions
 //! - [`virtual_servers`]: parts of several servers offered as one: kept by an actor of their own
 //! - `import`: other forms of registries and desktop clients' files
@@ -33,9 +34,11 @@ pub mod install;
 mod list;
 mod messages;
 mod official;
+pub mod package_locks;
 mod passed_headers;
 mod placement;
 mod process;
+pub mod proposal;
 mod record;
 mod search;
 mod secrets;
@@ -55,7 +58,7 @@ pub use error::RegistryError;
 pub use import::ImportContext;
 pub use list::Health;
 pub use messages::{CurrentFormat, RegistryEvent, RegistryHandle, RegistryMessage};
-pub use process::changed as changed_sandbox;
+pub use process::{changed as changed_sandbox, check_install_format};
 pub use record::version::compare_versions;
 pub use secrets::SecretSealer;
 pub use set_aside::{Reason, SetAside, SetAsideTree};

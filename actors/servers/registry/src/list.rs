@@ -126,6 +126,10 @@ impl RegistryView {
             operation,
             restrictions: Vec::new(),
             refusals: Vec::new(),
+            package: None,
+            is_unpinned: audience == Audience::Administrators
+                && crate::process::is_unpinned(&entry.operation),
+            proposed_permissions: None,
             placement: None,
             sharing_note: None,
             accounts_disconnected: None,

@@ -11,7 +11,7 @@ use troupe_protocol::cluster::ClusterFormat;
 use troupe_protocol::error::Coded;
 use troupe_protocol::id::NodeId;
 use troupe_protocol::server::{
-    ImportReport, ImportSource, NewServer, ServerEntry, ServerJson, ServerName, ServerPatch,
+    ImportReport, ImportSource, InstalledPackage, NewServer, ServerEntry, ServerJson, ServerName, ServerPatch,
 };
 use troupe_runtime::{AskError, Deadline, Mailbox, Reply};
 use troupe_store::Store;
@@ -19,6 +19,7 @@ use troupe_store::Store;
 use crate::error::RegistryError;
 use crate::import::ImportContext;
 use crate::placement::PlacementSettings;
+use crate::process::check_install_format;
 use crate::set_aside::{SetAside, SetAsideTree};
 use crate::state::Installation;
 use crate::view::RegistryView;
@@ -166,6 +167,11 @@ impl RegistryHandle {
         self.node
     }
 
+    /// The package with which a sandboxed server has answered under its present settings.
+    pub fn installed_package(&self, server: &ServerEntry) -> Option<InstalledPackage> {
+        crate::package_locks::current(&self.store, server)?.package
+    }
+
     /// What removals and changes of origin have taken.
     pub fn set_aside(&self) -> &SetAsideTree {
         &self.aside
@@ -229,6 +235,11 @@ impl RegistryHandle {
     /// When the name is taken or no slug, a field is wrong, or the entry or its secrets cannot be stored.
     pub async fn register(&self, new: NewServer, by: &Principal) -> Result<Arc<ServerEntry>, RegistryError> {
         PlacementSettings::of_new(&new).check_format(self.cluster_format())?;
+        check_install_format(
+            new.sandbox.as_ref(),
+            new.libraries_as_of.is_some(),
+            self.cluster_format(),
+        )?;
         let (new, owner) = (Box::new(new), by.name.clone());
         self.change(
             |reply| RegistryMessage::Register { new, owner, reply },
@@ -260,6 +271,7 @@ impl RegistryHandle {
         patch: ServerPatch,
     ) -> Result<Arc<ServerEntry>, RegistryError> {
         PlacementSettings::of_patch(&patch).check_format(self.cluster_format())?;
+        check_install_format(patch.sandbox.as_ref(), false, self.cluster_format())?;
         let (name, patch) = (name.clone(), Box::new(patch));
         self.change(
             |reply| RegistryMessage::Update { name, patch, reply },

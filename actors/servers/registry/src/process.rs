@@ -2,6 +2,8 @@
 
 use std::path::{Component, Path};
 
+use troupe_outbound::runner::Runner;
+use troupe_protocol::cluster::ClusterFormat;
 use troupe_protocol::server::validate::breaks_line;
 use troupe_protocol::server::{Audience, Operation, Sandbox, SandboxChange, Transport};
 use troupe_sandbox::HostRule;
@@ -21,7 +23,7 @@ pub(crate) fn change(
     sandbox: Option<&SandboxChange>,
     idle_stop_ms: Option<u64>,
 ) -> Result<(), RegistryError> {
-    let Some(Transport::Stdio { command, .. }) = &operation.transport else {
+    let Some(Transport::Stdio { command, env, .. }) = &operation.transport else {
         (operation.sandbox, operation.idle_stop_ms) = (None, None);
         let field = match (
             sandbox.filter(|change| change.enabled != Some(false)),
@@ -37,12 +39,22 @@ pub(crate) fn change(
         ));
     };
     if let Some(change) = sandbox {
+        if let Some(name) = change.install_env.iter().find(|name| !env.contains_key(*name)) {
+            let name = name.split('=').next().unwrap_or_default();
+            let detail =
+                format!("must name variables of the server; use --env {name}=VALUE --install-env {name}");
+            return Err(RegistryError::field("sandbox.install_env", detail));
+        }
         operation.sandbox = changed(operation.sandbox.take().unwrap_or_default(), change)?;
+    }
+    if let Some(sandbox) = &mut operation.sandbox {
+        sandbox.install_env.retain(|name| env.contains_key(name));
     }
     let program = Audience::program(command);
     if operation.sandbox.is_some() && CONTAINER_TOOLS.contains(&program) {
-        let detail =
-            format!("cannot restrict {program}, whose containers run outside of it; use --no-sandbox");
+        let detail = format!(
+            "cannot restrict {program}, whose containers run outside of it; leave out --sandbox, or use --no-sandbox"
+        );
         return Err(RegistryError::field("sandbox", detail));
     }
     match idle_stop_ms {
@@ -60,12 +72,43 @@ pub(crate) fn change(
     Ok(())
 }
 
+/// Whether each node may run another version of the server's package.
+pub(crate) fn is_unpinned(operation: &Operation) -> bool {
+    let Some(runner) = Runner::of_transport(operation.transport.as_ref()) else {
+        return false;
+    };
+    operation.sandbox.is_none() && runner.package().is_some_and(|package| !package.is_pinned)
+}
+
+/// Nodes of release 0.4 would install other packages than these settings ask for.
+///
+/// # Errors
+/// While the cluster has such a node.
+pub fn check_install_format(
+    sandbox: Option<&SandboxChange>,
+    has_date: bool,
+    format: ClusterFormat,
+) -> Result<(), RegistryError> {
+    if has_date {
+        format.require(ClusterFormat::V5, "a date for libraries")?;
+    }
+    if sandbox.is_some_and(|change| !change.install_env.is_empty()) {
+        format.require(ClusterFormat::V5, "setting `install_env`")?;
+    }
+    Ok(())
+}
+
 /// The sandbox after a change; `None` if it is turned off.
 ///
 /// # Errors
 /// When a permission is invalid.
 pub fn changed(mut sandbox: Sandbox, change: &SandboxChange) -> Result<Option<Sandbox>, RegistryError> {
-    let added = [&change.allow_read, &change.allow_write, &change.allow_hosts];
+    let added = [
+        &change.allow_read,
+        &change.allow_write,
+        &change.allow_hosts,
+        &change.install_env,
+    ];
     if change.enabled == Some(false) {
         return match added.iter().all(|list| list.is_empty()) {
             true => Ok(None),
@@ -80,6 +123,7 @@ pub fn changed(mut sandbox: Sandbox, change: &SandboxChange) -> Result<Option<Sa
         &mut sandbox.allow_read,
         &mut sandbox.allow_write,
         &mut sandbox.allow_hosts,
+        &mut sandbox.install_env,
     ];
     for removed in &change.disallow {
         let is_removed = |known: &String| Path::new(known) == Path::new(removed);
@@ -94,7 +138,12 @@ pub fn changed(mut sandbox: Sandbox, change: &SandboxChange) -> Result<Option<Sa
     }
     let host = |text: &str| text.parse::<HostRule>().map(|_| text.to_owned());
     type Check = fn(&str) -> Result<String, String>;
-    let checks: [(&str, Check); 3] = [("allow_read", path), ("allow_write", path), ("allow_hosts", host)];
+    let checks: [(&str, Check); 4] = [
+        ("allow_read", path),
+        ("allow_write", path),
+        ("allow_hosts", host),
+        ("install_env", |name| Ok(name.to_owned())),
+    ];
     for ((list, added), (field, check)) in lists.into_iter().zip(added).zip(checks) {
         let fault = |detail| RegistryError::field(format!("sandbox.{field}"), detail);
         for text in added {

@@ -1,6 +1,7 @@
 //! Servers as a setup has them, and many changes as one batch.
 
 mod identity;
+mod library_dates;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -23,16 +24,19 @@ use crate::draft::{self, DraftTransport, DraftValue, DraftValues, LOCAL_NAMESPAC
 use crate::error::RegistryError;
 use crate::passed_headers;
 use crate::placement::{self, PlacementSettings};
+use crate::process::check_install_format;
 use crate::secrets::SecretSealer;
 use crate::shell::{digest_of, now, registration_of};
 use crate::state::{Change, RegistryState, unused_version};
 use crate::storage::RegistryStorage;
+use library_dates::LibraryDates;
 
 /// The servers as they are after the changes in `batch`.
 pub struct RegistryDraft {
     kept: RegistryStorage,
     state: RegistryState,
     belongings: Belongings,
+    dates: LibraryDates,
     documents: Documents,
     sealer: Arc<dyn SecretSealer>,
     format: ClusterFormat,
@@ -61,6 +65,7 @@ impl RegistryDraft {
         state.capacity = capacity;
         Ok(Self {
             belongings: Belongings::new(&kept.aside),
+            dates: LibraryDates::read(store, &state, format),
             kept,
             state,
             documents: Documents::new(store),
@@ -89,6 +94,7 @@ impl RegistryDraft {
 
     /// The request that registers the same server again.
     pub fn export(&self, entry: ServerEntry) -> NewServer {
+        let libraries_as_of = self.dates.of(&entry);
         let ServerEntry {
             name,
             manifest,
@@ -114,12 +120,8 @@ impl RegistryDraft {
                 .generation
                 .filter(|generation| *generation != McpGeneration::Auto),
             ca_certificate: operation.ca_certificate,
-            sandbox: operation.sandbox.map(|sandbox| SandboxChange {
-                allow_read: sandbox.allow_read,
-                allow_write: sandbox.allow_write,
-                allow_hosts: sandbox.allow_hosts,
-                ..SandboxChange::default()
-            }),
+            sandbox: operation.sandbox.map(SandboxChange::from),
+            libraries_as_of,
             idle_stop_ms: operation.idle_stop_ms,
             on: operation.on,
             stateless: operation.stateless.then_some(true),
@@ -242,6 +244,11 @@ impl RegistryDraft {
         by: &str,
     ) -> Result<Vec<SecretName>, RegistryError> {
         PlacementSettings::of_new(wanted).check_format(self.format)?;
+        check_install_format(
+            wanted.sandbox.as_ref(),
+            wanted.libraries_as_of.is_some(),
+            self.format,
+        )?;
         let named = NewServer {
             name: Some(name.to_owned()),
             ..wanted.clone()
@@ -254,6 +261,9 @@ impl RegistryDraft {
             let (operation, former) = (&mut new.operation, &known.operation);
             (operation.owner, operation.restarted_at) = (former.owner.clone(), former.restarted_at);
             placement::follow_transport(operation, Some(former));
+            if let Some(entry) = known.entry() {
+                self.dates.keep_lock(operation, &entry);
+            }
             // A server of release 0.3 stays as it is, with its files of that time and with a new export.
             if former.sharing_chosen.is_none() && operation.sharing == former.sharing {
                 operation.sharing_chosen = None;

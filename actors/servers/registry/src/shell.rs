@@ -34,7 +34,7 @@ use crate::secrets::SecretSealer;
 use crate::state::{Change, Registration, RegistryState};
 use crate::storage::{News, Part, RegistryStorage};
 use crate::view::RegistryView;
-use crate::{Installation, install, process};
+use crate::{Installation, install, package_locks, process};
 
 /// Attempts at a change that conflicts with changes of other nodes.
 const DECISIONS_MAX: u32 = 8;
@@ -505,6 +505,7 @@ pub(super) fn registration_of(
     let (sharing_chosen, pass_headers) = (new.sharing.map(|_| true), new.pass_headers.clone());
     let (of_server_ms, of_tools_ms) = (new.answer_within_ms, new.tool_answer_within_ms.clone());
     let origin = new.origin.clone();
+    let libraries_as_of = new.libraries_as_of;
     let mut draft = Draft::from_new(new)?;
     if let Some(origin) = &origin {
         install::check_origin(origin, &draft.manifest)?;
@@ -534,6 +535,11 @@ pub(super) fn registration_of(
         ..Operation::default()
     };
     process::change(&mut operation, sandbox.as_ref(), idle_stop_ms)?;
+    if libraries_as_of.is_some() && package_locks::runner_of(&operation).is_none() {
+        let detail = "can be set only for npx or uvx in the sandbox; remove it";
+        return Err(RegistryError::field("libraries_as_of", detail));
+    }
+    operation.libraries.as_of = libraries_as_of;
     placement.apply(&mut operation)?;
     answer_within::change(&mut operation, of_server_ms, &of_tools_ms)?;
     let registration = Registration {

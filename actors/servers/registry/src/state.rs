@@ -12,7 +12,9 @@ use troupe_protocol::capacity::Capacity;
 use troupe_protocol::error::Code;
 use troupe_protocol::server::catalog::SetupInput;
 use troupe_protocol::server::validate::breaks_line;
-use troupe_protocol::server::{ClearText, Operation, ServerJson, ServerName, ServerPatch, Transport};
+use troupe_protocol::server::{
+    ClearText, Libraries, Operation, ServerJson, ServerName, ServerPatch, Transport,
+};
 use troupe_protocol::time::Timestamp;
 
 use crate::draft::check::{
@@ -23,7 +25,7 @@ use crate::draft::{LOCAL_NAMESPACE, seal};
 use crate::error::RegistryError;
 use crate::placement::{self, PlacementSettings};
 use crate::record::{Assembly, DeletedServer, PublishedVersion, ServerRecord, version};
-use crate::{answer_within, passed_headers, process};
+use crate::{answer_within, package_locks, passed_headers, process};
 
 /// Removed servers that are remembered for clients that follow the registry.
 pub(crate) const DELETED_MAX: usize = 1_000;
@@ -223,6 +225,10 @@ impl RegistryState {
         if let Some(transport) = transport {
             replace_transport(operation, transport);
         }
+        if !package_locks::installs_the_same(operation, &before.operation) {
+            operation.libraries = Libraries::default();
+            operation.last_upgrade = None;
+        }
         if let Some(labels) = &patch.labels {
             operation.labels = checked_labels(labels.clone())?;
         }
@@ -326,6 +332,7 @@ impl RegistryState {
             .versions
             .retain(|known| known.manifest.version != manifest.version);
         push_version(&mut record, manifest, now);
+        operation.restarted_at = record.operation.restarted_at;
         request_restart(&mut operation, now);
         placement::follow_transport(&mut operation, Some(&record.operation));
         passed_headers::check(&mut operation)?;

@@ -7,6 +7,7 @@ mod answer_within;
 pub mod grpc;
 pub(super) mod headings;
 mod import;
+pub(super) mod installed;
 mod local_files;
 pub(super) mod log;
 pub(super) mod login;
@@ -328,7 +329,12 @@ pub async fn run(
         ServerCommand::Enable { name, wait } => {
             let change = json!({ "enabled": true });
             let detail = client.patch(&["servers", &name], &change).await?;
-            start::show_server(client, &name, "enabled", detail, wait, output).await
+            let ended = start::show_server(client, &name, "enabled", detail, wait, output).await;
+            let detail = client.get(&["servers", &name], &[]).await.unwrap_or_default();
+            if let Some(note) = installed::package_note(&detail) {
+                output.note(&format!("{name}: {note}"));
+            }
+            ended
         }
         ServerCommand::Disable { name } => {
             let change = json!({ "enabled": false });
@@ -337,7 +343,7 @@ pub async fn run(
             Ok(ExitCode::SUCCESS)
         }
         ServerCommand::Login(args) => login::run(client, args, output).await,
-        ServerCommand::Import(args) => import::run(client, &args, output).await,
+        ServerCommand::Import(args) => import::run(client, readers, &args, output).await,
     }
 }
 
@@ -423,6 +429,7 @@ async fn add(
     let (name, wait) = (args.name.clone(), args.wait);
     let server = args.into_server(client, readers, output).await?;
     let detail = client.post(&["servers"], &server).await?;
+    let proposal = detail["proposed_permissions"].clone();
     let ended = start::show_server(client, &name, "registered", detail, wait, output).await;
     let tools = server.tool_timeouts_ms.keys();
     let tools = tools
@@ -431,25 +438,37 @@ async fn add(
         .collect();
     unknown_names::warn_of_tools(client, &name, tools, output).await;
     note_consequences(client, std::slice::from_ref(&name), output).await;
+    installed::note_proposal(&name, &proposal, output);
     crate::access::note_closed(client, vec![name], output).await;
     ended
 }
 
-/// Says where new servers run, and what their callers share: each note once, with its servers.
-async fn note_consequences(client: &Client, names: &[String], output: Output) {
+/// Says what new servers can reach, where they run, and what their callers share: each note once, with its servers. Returns whether one
+/// is a process without the sandbox.
+pub(super) async fn note_consequences(client: &Client, names: &[String], output: Output) -> bool {
     // An import may have thousands of servers.
     const SERVERS_MAX: usize = 100;
     let mut servers_by_note: BTreeMap<String, Vec<&String>> = BTreeMap::new();
+    let mut has_unconfined = false;
     for name in names.iter().take(SERVERS_MAX) {
         let detail = client.get(&["servers", name], &[]).await.unwrap_or_default();
         let sharing = detail["sharing_note"].as_str().map(str::to_owned);
-        for note in placement::note(&detail).into_iter().chain(sharing) {
+        has_unconfined |= detail["transport"] == "stdio" && detail["operation"]["sandbox"].is_null();
+        for note in installed::notes(&detail)
+            .into_iter()
+            .chain(placement::note(&detail))
+            .chain(sharing)
+        {
             servers_by_note.entry(note).or_default().push(name);
         }
     }
-    for (note, servers) in servers_by_note {
+    for (mut note, servers) in servers_by_note {
+        if let [name] = servers.as_slice() {
+            note = note.replace("set NAME --allow", &format!("set {name} --allow"));
+        }
         output.note(&format!("{}: {note}", crate::access::listed(&servers)));
     }
+    has_unconfined
 }
 
 fn probed_in_words(detail: &ServerDetail) -> String {
@@ -509,6 +528,12 @@ async fn test(
     let testing = client.post_within(&["servers", "test"], &server, TEST_WITHIN);
     let report = wait_for_test(&name, testing, output).await?;
     let ok = report["ok"] == true;
+    if let Ok(proposal) = serde_json::from_value(report["proposed_permissions"].clone()) {
+        output.note(&format!(
+            "to allow the paths and URLs that {name} is given, add {}",
+            installed::as_options(&proposal)
+        ));
+    }
     output.show(report, |report: TestReport| test_in_words(&name, &report))?;
     Ok(if ok { ExitCode::SUCCESS } else { ExitCode::FAILURE })
 }

@@ -52,14 +52,6 @@ pub(super) fn build(
         ..
     } = records;
     let (upstreams, upstreams_child) = upstreams(config, ground, records);
-    let catalogs = Catalogs::new(CatalogParts {
-        store: ground.store.clone(),
-        blobs: ground.blobs.clone(),
-        cluster: cluster.clone(),
-        vault: vault.clone(),
-        registry: registry.clone(),
-        upstreams: upstreams.clone(),
-    });
     let events = EventsHandle::new(
         store,
         cluster.clone(),
@@ -77,6 +69,15 @@ pub(super) fn build(
         move_back_after: config.upstream.move_back_after_ms.millis(),
         home_bytes_max: config.upstream.home_bytes_max.get(),
         keeps_no_files: troupe_catalog::keeps_no_files,
+    });
+    let catalogs = Catalogs::new(CatalogParts {
+        store: ground.store.clone(),
+        blobs: ground.blobs.clone(),
+        cluster: cluster.clone(),
+        vault: vault.clone(),
+        registry: registry.clone(),
+        upstreams: upstreams.clone(),
+        placement: placement.clone(),
     });
     let placement_child = placement.child(system, top.child("server_placement"));
     children.in_order.extend([upstreams_child, placement_child]);

@@ -91,6 +91,8 @@ pub(super) fn replace_root(paths: &Paths, cwd: &Path, has_own_processes: bool) -
                 MountFlags::NODEV | MountFlags::NOEXEC | MountFlags::NOSUID,
                 None,
             )?;
+        } else if let Some(copy) = paths.copies.get(path) {
+            mount_bind(below("/old", copy), &target)?;
         } else if access < Access::Write && paths.is_in_temporary(path) {
             // Landlock allows writing here, and further mounts in this one would stay writable.
             mount_bind(below("/old", path), &target)?;

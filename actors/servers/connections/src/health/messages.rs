@@ -243,6 +243,14 @@ impl HealthHandle {
                 tools_count: Some(u32::try_from(tools.len()).unwrap_or(u32::MAX)),
                 ..report
             },
+            Err(error) if trial.path_use == crate::upstream::PathUse::Unknown => TestReport {
+                error: Some(format!(
+                    "not tested: a test cannot change the allowed paths, which the server may need to; {}",
+                    of_unregistered(&error)
+                )),
+                error_code: Some(error.code().to_string()),
+                ..report
+            },
             Err(error) => TestReport {
                 error: Some(of_unregistered(&error)),
                 error_code: Some(error.code().to_string()),

@@ -36,7 +36,9 @@ mod transport;
 pub use call::call_timeout::CallTimeout;
 pub use call::calls::CallerId;
 pub use call::connection_key::{OnBehalfOf, Owner};
-pub use call::handle::{HomeProcesses, OwnProblem, Trial, UpstreamHandle, UpstreamsHandle, WeakUpstreams};
+pub use call::handle::{
+    HomeProcesses, OwnProblem, PathUse, Trial, UpstreamHandle, UpstreamsHandle, WeakUpstreams,
+};
 pub use call::lists::{FOR_LISTS, StoredLists, is_same_list};
 pub(crate) use call::pooled_server::busy::BUSY_RESULT;
 pub use call::process_tree::mapped_inodes;
@@ -57,6 +59,7 @@ pub use transport::http::ParamHeaders;
 pub use transport::stdio::installations::Installations;
 pub use transport::stdio::package_locks::{PackageLocks, open_trees};
 pub use transport::stdio::process::ProcessLimits;
+pub use transport::stdio::sandboxed::LockedVersions;
 pub use transport::stdio::server_files::ServerFiles;
 pub use troupe_policy::kept::Outcome;
 use troupe_policy::params;

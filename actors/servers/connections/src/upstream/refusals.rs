@@ -10,6 +10,7 @@ use troupe_policy::guards::with_notice;
 use troupe_policy::{CALLS, is_server_error};
 use troupe_protocol::access::Principal;
 use troupe_protocol::jsonrpc::RawReply;
+use troupe_protocol::mcp::method;
 use troupe_protocol::server::{Audience, Sandbox, ServerName};
 use troupe_protocol::upstream::{PermissionKind, SandboxRefusal};
 use troupe_sandbox::{Refusal, Refusals};
@@ -19,7 +20,6 @@ use super::call::handle::UpstreamsHandle;
 use super::call::pooled_server::PooledServer;
 use super::failure::Failure;
 use super::transport::connection::{Call, Connection};
-use super::transport::stdio::ERROR_BYTES_MAX;
 
 /// Maximum number of paths in a call's arguments that are examined, and the length of each.
 const PATHS_MAX: usize = 16;
@@ -52,7 +52,8 @@ impl UpstreamsHandle {
 }
 
 impl PooledServer {
-    /// The outcome of a call, with the refusals that may have caused its failure.
+    /// Records the hidden paths that a call names, because many servers report a failure as a success. A failed call gets the
+    /// refusals that may have caused its failure.
     pub(super) fn with_refusals(
         &self,
         connection: &Connection,
@@ -62,35 +63,39 @@ impl PooledServer {
         let Some(refusals) = connection.refusals().filter(|_| CALLS.contains(&call.method)) else {
             return outcome;
         };
-        match outcome {
-            Ok(reply) if is_server_error(&reply) => {
-                let (RawReply::Result(error) | RawReply::Error(error)) = &reply;
-                Ok(match self.refusal_notice(refusals, call, error.get()) {
-                    Some(notice) => with_notice(reply, notice),
-                    None => reply,
-                })
-            }
-            Err(lost @ Failure::Lost(_)) => {
-                let notice = self.refusal_notice(refusals, call, &lost.reason());
-                Err(lost.with_refusal(notice))
-            }
-            other => other,
+        let has_failed = match &outcome {
+            Ok(reply) => is_server_error(reply),
+            Err(failure) => matches!(failure, Failure::Lost(_)),
+        };
+        let may_lack_write = has_failed
+            && call.method == method::TOOLS_CALL
+            && call.name.is_some_and(|tool| !self.lists.is_read_only(tool));
+        let paths = paths_in(call.params.map_or("", |params| params.get()));
+        for path in &paths {
+            refusals.report(path, may_lack_write);
+        }
+        if !has_failed {
+            return outcome;
+        }
+        let presumed = paths
+            .iter()
+            .filter_map(|path| refusals.presumed(path, may_lack_write));
+        match (outcome, self.refusal_notice(refusals, call, presumed)) {
+            (Ok(reply), Some(notice)) => Ok(with_notice(reply, notice)),
+            (outcome, notice) => outcome.map_err(|lost| lost.with_refusal(notice)),
         }
     }
 
-    fn refusal_notice(&self, refusals: &Refusals, call: &Call<'_>, error: &str) -> Option<String> {
+    fn refusal_notice(
+        &self,
+        refusals: &Refusals,
+        call: &Call<'_>,
+        presumed: impl Iterator<Item = Refusal>,
+    ) -> Option<String> {
         let (began, is_alone) = self.calls.began_alone(call.id)?;
         let principal = self.calls.principal_of(call.id)?;
         let audience = Audience::of(&principal);
-        let error = &error[..error.floor_char_boundary(ERROR_BYTES_MAX)];
         let params = call.params?.get();
-        let mut paths = Vec::new();
-        add_paths(
-            &serde_json::from_str::<Value>(params).unwrap_or_default(),
-            &mut paths,
-        );
-        refusals.read_error(error, &paths);
-
         let mut shown = Vec::new();
         let mut has_withheld = false;
         let messages = audience.messages(Some(&*self.transport.lock()));
@@ -107,7 +112,7 @@ impl PooledServer {
             }
         }
         if !is_alone || audience == Audience::Others {
-            shown.extend(refusals.presumed(error, &paths));
+            shown.extend(presumed);
         }
 
         let sentences = |refusal: &Refusal| {
@@ -141,6 +146,21 @@ fn names_host(text: &str, authority: &str) -> bool {
     let host = authority.strip_suffix(":443").or(authority.strip_suffix(":80"));
     let mut words = text.split(|c: char| !c.is_ascii_alphanumeric() && !"-._:".contains(c));
     words.any(|word| word == authority || Some(word) == host)
+}
+
+fn paths_in(params: &str) -> Vec<PathBuf> {
+    let mut paths = Vec::new();
+    // Most calls name no path, and are not parsed.
+    if ["\"/", "\"\\/", "\"file:"]
+        .iter()
+        .any(|start| params.contains(start))
+    {
+        let params: Value = serde_json::from_str(params).unwrap_or_default();
+        for member in ["arguments", "uri"] {
+            add_paths(&params[member], &mut paths);
+        }
+    }
+    paths
 }
 
 /// Adds the absolute paths and `file:` URLs in a value.

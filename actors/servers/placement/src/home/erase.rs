@@ -11,6 +11,7 @@ use troupe_store::BlobId;
 
 use super::folders::{SET_ASIDE, copies_in, copy_in, entries};
 use super::in_background;
+use super::snapshot::SNAPSHOTS;
 use crate::copies::archive::homes_in;
 use crate::copies::index::CopyIndex;
 use crate::error::PlacementError;
@@ -126,7 +127,7 @@ impl Shared {
         }
         // Last, because homes move there.
         let set_aside = move || {
-            let folders = entries(&root.join(SET_ASIDE))?;
+            let folders = [entries(&root.join(SET_ASIDE))?, entries(&root.join(SNAPSHOTS))?].concat();
             Ok(folders.iter().try_for_each(|homes| unwanted.remove_from(homes))?)
         };
         in_background(set_aside).await?;

@@ -6,7 +6,7 @@ use std::time::Duration;
 use troupe_runtime::Deadline;
 use troupe_store::replicated::WRITE_WITHIN;
 
-use super::in_background;
+use super::{in_background, snapshot};
 use crate::error::PlacementError;
 use crate::shared::Shared;
 
@@ -45,6 +45,9 @@ pub(crate) async fn delete_expired(shared: &Shared) -> Result<(), PlacementError
     }
     if shared.cluster.leads() {
         registry.set_aside().delete_expired().await?;
+    }
+    if let Some(all) = shared.upstreams.folder_named(snapshot::SNAPSHOTS) {
+        in_background(move || Ok(snapshot::delete_expired(&all)?)).await?;
     }
     Ok(())
 }

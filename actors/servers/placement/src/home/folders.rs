@@ -9,6 +9,7 @@ use std::io::{self, ErrorKind};
 use std::path::{Path, PathBuf};
 use std::time::{Duration, SystemTime};
 
+use rustix::fs::{CWD, RenameFlags, renameat_with};
 use tempfile::{NamedTempFile, TempDir};
 use troupe_protocol::server::ServerName;
 use troupe_protocol::time::Timestamp;
@@ -128,6 +129,30 @@ impl Folders {
         fs::create_dir_all(&folder)?;
         fs::rename(homes, folder.join(&name))?;
         Ok((folder.join(&name), format!("servers/{SET_ASIDE}/{name}")))
+    }
+
+    /// Swaps homes with those in `other`, each in one step, so that no crash leaves a home missing.
+    pub(super) fn exchange(&self, other: &Path, homes: &[String]) -> Result<(), PlacementError> {
+        for home in homes {
+            renameat_with(
+                CWD,
+                other.join(home),
+                CWD,
+                self.homes().join(home),
+                RenameFlags::EXCHANGE,
+            )
+            .map_err(io::Error::from)?;
+        }
+        sync_folder(other)?;
+        Ok(sync_folder(&self.homes())?)
+    }
+
+    /// `servers/KIND/FOLDER.TIME`
+    pub(super) fn beside(&self, kind: &str, time: Timestamp) -> PathBuf {
+        let name = self.folder.file_name().unwrap_or_default().display();
+        self.folder
+            .with_file_name(kind)
+            .join(format!("{name}.{}", time.unix_ms()))
     }
 
     /// The files of the copies that are no longer needed, and what unfinished work has left.

@@ -9,7 +9,7 @@
 //! - `folders`: where a node keeps homes, and names the copies that it needs
 //! - `capture`: one home at one moment; `copy`: the regular copies; `handover`: a copy for a move or a backup, and what is removed then
 //! - `transfer`: a copy between nodes; `whole_archives`: the same with nodes of release 0.4
-//! - `acquire`: how a node becomes the holder; `revert`: back to the copy between calls
+//! - `acquire`: how a node becomes the holder; `revert`: back to the copy between calls; `snapshot`: back to before an upgrade
 //! - `backup`: homes in backups; `expiry`: the end of what removals have set aside; `erase`: the homes of an erased user
 
 mod acquire;
@@ -21,12 +21,14 @@ pub(crate) mod expiry;
 mod folders;
 mod handover;
 mod revert;
+mod snapshot;
 mod transfer;
 mod whole_archives;
 
 use std::io;
 
 pub use backup::{SavedHome, SavedHomes};
+pub use snapshot::HomeSnapshots;
 
 use crate::error::PlacementError;
 

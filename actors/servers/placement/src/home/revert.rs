@@ -1,16 +1,12 @@
 //! After a failover from a copy that was made during a call: back to the last one made between calls.
 
-use std::path::Path;
 use std::time::Duration;
 
-use rustix::fs::{CWD, RenameFlags, renameat_with};
 use troupe_protocol::api::Severity;
 use troupe_protocol::server::ServerName;
 use troupe_runtime::Deadline;
-use troupe_store::files::sync_folder;
 use troupe_store::replicated::WRITE_WITHIN;
 
-use super::folders::Folders;
 use super::in_background;
 use crate::copies::archive;
 use crate::copies::index::{ArchiveReader, HomeVersion, HomeVersions};
@@ -115,7 +111,8 @@ impl Shared {
         .await?;
         let processes = self.upstreams.processes(name);
         processes.kill().await;
-        let place = exchange(&folders, unpacked.path(), &homes)?;
+        let (set_aside, place) = folders.set_aside(unpacked.path())?;
+        folders.exchange(&set_aside, &homes)?;
         // One may have been starting meanwhile.
         processes.kill().await;
         self.outdate_long_calls(name).await;
@@ -135,17 +132,4 @@ impl Shared {
         )
         .await
     }
-}
-
-/// Swaps homes with those in `unpacked`, each in one step, so that no crash leaves a home missing. Returns where the former ones are.
-fn exchange(folders: &Folders, unpacked: &Path, homes: &[String]) -> Result<String, PlacementError> {
-    let (set_aside, place) = folders.set_aside(unpacked)?;
-    for home in homes {
-        let current = folders.homes().join(home);
-        renameat_with(CWD, set_aside.join(home), CWD, current, RenameFlags::EXCHANGE)
-            .map_err(std::io::Error::from)?;
-    }
-    sync_folder(&set_aside)?;
-    sync_folder(&folders.homes())?;
-    Ok(place)
 }

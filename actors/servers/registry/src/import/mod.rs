@@ -7,6 +7,7 @@
 //! - `catalog`: JSON lines of a catalogue, with the tools that each server says it has
 //! - `listing`: any of these entries as a version in a catalogue
 //! - `plan`: compares the entries with the registered servers; `reimport`: with servers of an earlier import
+//! - `sandbox`: the permissions of an import into the sandbox
 //!
 //! A server is enabled at once only if the user imported it on purpose (a client's file, a single manifest) and no value is
 //! missing: importing a registry must not start hundreds of processes.
@@ -17,6 +18,7 @@ mod format;
 mod listing;
 mod plan;
 mod reimport;
+mod sandbox;
 mod seed;
 mod server_json;
 mod text;
@@ -34,6 +36,7 @@ use troupe_protocol::server::{
 use crate::draft::DraftTransport;
 use crate::draft::missing::MissingValue;
 use crate::error::RegistryError;
+use crate::proposal::{Entered, SandboxLimits};
 use format::Recognised;
 pub use listing::{ListedVersion, entries_in};
 pub(crate) use plan::plan;
@@ -56,6 +59,7 @@ pub struct ImportContext {
     pub node_urls: Vec<String>,
     /// Environment variables of the node that are the same for every program, such as `HOME` and `PATH`.
     pub variables: BTreeMap<String, String>,
+    pub sandbox_limits: SandboxLimits,
 }
 
 /// A server that was read.
@@ -92,6 +96,8 @@ pub(crate) struct Read {
     pub own: Vec<(usize, String)>,
     /// Servers that were registered by hand and may be replaced.
     pub replace: Vec<ServerName>,
+    /// The values of the commands that are to run in the sandbox, by the index of their entry.
+    pub sandboxed: BTreeMap<usize, Entered>,
 }
 
 impl Read {
@@ -139,6 +145,9 @@ pub(crate) fn read(source: &ImportSource, context: &ImportContext) -> Result<Rea
         return Err(RegistryError::import(format!(
             "the file has {entries} entries; the limit is {ENTRIES_MAX}"
         )));
+    }
+    if source.sandbox {
+        read.sandboxed = sandbox::values_of(&read.items, &context.sandbox_limits);
     }
     Ok(read)
 }

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use secrecy::SecretString;
 use troupe_protocol::access::{SecretName, SecretTemplate};
 use troupe_protocol::server::{
-    ClearText, ImportNote, ImportReport, MissingSecret, OfficialStatus, Operation, RejectedImport,
+    ClearText, ImportNote, ImportReport, MissingSecret, OfficialStatus, Operation, RejectedImport, Sandbox,
     ServerJson, ServerName, ServerPatch, Transport,
 };
 use troupe_protocol::time::Timestamp;
@@ -19,10 +19,12 @@ use super::super::state::{Change, Publishing, Registration, RegistryState};
 use super::reimport::{
     differences, is_imported, is_listed_by_troupe, keep_added_values, mark_imported, value_names,
 };
-use super::{ENTRIES_MAX, Item, Read, as_u32};
+use super::{ENTRIES_MAX, Item, Read, as_u32, sandbox};
 use crate::draft::derive::{self, SuppliedValues};
 use crate::draft::missing::{MissingValue, fill_own_variables, name_values, named};
 use crate::draft::seal;
+use crate::process;
+use crate::proposal::Entered;
 
 /// What an import does.
 pub(crate) struct Plan {
@@ -46,6 +48,7 @@ pub(crate) fn plan(
         now,
         shared_values: BTreeMap::new(),
         replace: read.replace,
+        sandboxed: read.sandboxed,
         touched: BTreeSet::new(),
         change: Change::default(),
         secrets: Vec::new(),
@@ -83,6 +86,7 @@ struct Planner<'a> {
     shared_values: BTreeMap<String, SecretName>,
     /// Servers that were registered by hand and may be replaced.
     replace: Vec<ServerName>,
+    sandboxed: BTreeMap<usize, Entered>,
     touched: BTreeSet<ServerName>,
     change: Change,
     secrets: Vec<(SecretName, ClearText)>,
@@ -140,13 +144,17 @@ impl Planner<'_> {
         let value_names = value_names(&mut item.transport);
         let mut sealed = self.sealed(&name, &mut item, None)?;
         let is_complete = sealed.transport.is_some() && sealed.unset.is_empty();
-        let operation = Operation {
+        let mut operation = Operation {
             enabled: item.enabled && is_complete,
             transport: sealed.transport.take(),
             labels: std::mem::take(&mut item.labels),
             owner: self.owner.to_owned(),
             ..Operation::default()
         };
+        if let Some(entered) = self.sandboxed.get(&item.index) {
+            let change = sandbox::change(&name, entered, &Sandbox::default(), &mut item.notes);
+            process::change(&mut operation, Some(&change), None)?;
+        }
         let mut manifest = item.manifest.clone();
         if manifest.name.starts_with(LOCAL_NAMESPACE) {
             mark_imported(&mut manifest, &value_names);
@@ -176,6 +184,12 @@ impl Planner<'_> {
             None => Vec::new(),
         };
         changes.extend(description.is_some().then(|| "description".to_owned()));
+        let entered = self.sandboxed.remove(&item.index);
+        if entered.is_some() && record.operation.sandbox.is_none() {
+            changes.push("sandbox".to_owned());
+            let note = "in the sandbox, the server no longer sees the files that it has kept in its package or in the home folder of the node's user";
+            item.notes.push(note.to_owned());
+        }
         if !item.enabled && item.shares_values && record.operation.enabled {
             let note = match &item.tool_rules {
                 Some(rules) => format!(
@@ -209,8 +223,10 @@ impl Planner<'_> {
                 .iter()
                 .any(|secret| secret.account_value().is_none() && !self.vault.contains(secret))
         });
+        let granted = record.operation.sandbox.clone().unwrap_or_default();
         let patch = ServerPatch {
             description,
+            sandbox: entered.map(|entered| sandbox::change(&name, &entered, &granted, &mut item.notes)),
             enabled: (item.enabled && waited && sealed.unset.is_empty()).then_some(true),
             ..ServerPatch::default()
         };
@@ -230,6 +246,11 @@ impl Planner<'_> {
     /// Publishes another version of a registry's entry.
     fn publish(&mut self, record: &ServerRecord, mut item: Item) -> Result<(), RegistryError> {
         let name = record.name.clone();
+        if self.sandboxed.contains_key(&item.index) && record.operation.sandbox.is_none() {
+            let note =
+                format!("the server stays without the sandbox; run `troupe server set {name} --sandbox`");
+            self.note(item.index, &name, note);
+        }
         if self.work.check_version(record, &item.manifest)? == Publishing::Known {
             self.keep(&name, record, Sealed::default());
             return Ok(());

@@ -60,6 +60,7 @@ impl Imports {
         let context = ImportContext {
             node_urls: vec!["http://127.0.0.1:7500".to_owned()],
             variables: BTreeMap::from([("HOME".to_owned(), "/home/node".to_owned())]),
+            ..ImportContext::default()
         };
         let read = read(&source, &context)?;
         let Plan {

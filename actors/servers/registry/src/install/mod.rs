@@ -16,6 +16,7 @@ use troupe_protocol::server::catalog::{
 use troupe_protocol::server::{
     Audience, ClearText, Operation, Sandbox, ServerEntry, ServerJson, ServerName, Transport,
 };
+use troupe_protocol::time::Timestamp;
 
 use crate::draft::check::{check_accounts, replace_transport};
 use crate::draft::derive::SuppliedValues;
@@ -24,10 +25,10 @@ use crate::draft::{DraftTransport, DraftValue, seal};
 use crate::error::RegistryError;
 use crate::import::name_hints;
 use crate::process;
+use crate::proposal::Entered;
 use crate::state::Installation;
 use corrections::Corrections;
 use distribution::Distribution;
-pub use permissions::Entered;
 
 const IDLE_STOP_MS_DEFAULT: u64 = 600_000;
 
@@ -131,7 +132,8 @@ impl Installation {
         let corrections = Corrections::of_request(request, &distribution)?;
         let mut installed =
             installation.fill(&distribution, BTreeMap::new(), &request.values, &corrections)?;
-        installed.proposed = entered.targets(&distribution, (None, &installed.values), &corrections);
+        installed.proposed =
+            permissions::targets(entered, &distribution, (None, &installed.values), &corrections);
         let proposals = (
             Sandbox::default(),
             permissions::proposed(&distribution, &installed),
@@ -150,6 +152,31 @@ impl Installation {
             previous: None,
         }));
         Ok(installation)
+    }
+
+    /// A server as it is, to replace its entry of this revision.
+    pub fn of_server(server: &ServerEntry, replaces_revision: u64) -> Self {
+        Self {
+            name: server.name.clone(),
+            operation: server.operation.clone(),
+            secrets: Vec::new(),
+            missing: Vec::new(),
+            manifest: ServerJson::clone(&server.manifest),
+            replaces_revision: Some(replaces_revision),
+        }
+    }
+
+    /// The secrets of a server that saving this deletes.
+    pub fn dropped_secrets(&self, server: &ServerEntry) -> Vec<SecretName> {
+        let kept = seal::own_secrets(&self.name, &self.operation);
+        let mut dropped = seal::own_secrets(&server.name, &server.operation);
+        dropped.retain(|secret| !kept.contains(secret));
+        dropped
+    }
+
+    /// The date of a recipe's libraries.
+    pub fn tested_at(&self) -> Option<Timestamp> {
+        self.manifest.tested_at()
     }
 
     /// Sets the transport and the secrets. Returns the values to remember.
@@ -320,12 +347,8 @@ impl Replacement {
         }
 
         let mut installation = Installation {
-            name: server.name.clone(),
-            operation: current.clone(),
-            secrets: Vec::new(),
-            missing: Vec::new(),
             manifest: new.clone(),
-            replaces_revision: Some(server.revision),
+            ..Installation::of_server(server, server.revision)
         };
         let mut before = permissions::proposed(&former, &origin.installed);
         if let Some(sandbox) = restored.and_then(|restored| restored.sandbox.as_ref()) {
@@ -334,7 +357,12 @@ impl Replacement {
         }
         let mut installed =
             installation.fill(&distribution, base.values.clone(), &request.values, &corrections)?;
-        installed.proposed = entered.targets(&distribution, (Some(base), &installed.values), &corrections);
+        installed.proposed = permissions::targets(
+            entered,
+            &distribution,
+            (Some(base), &installed.values),
+            &corrections,
+        );
         let proposals = (before, permissions::proposed(&distribution, &installed));
         permissions::grant(
             &mut installation.operation,
@@ -368,8 +396,8 @@ impl Replacement {
                 sandbox => sandbox.iter().flat_map(|sandbox| sandbox.options()).collect(),
             }),
             missing: installation.missing.clone(),
-            tools: None,
             notes,
+            ..UpgradeReport::default()
         };
         let has_other_recipient = former.recipient() != distribution.recipient();
         Ok(Self {

@@ -1,152 +1,63 @@
 //! The permissions that an installation grants: those of a recipe, and those of values that are paths or URLs.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::path::Path;
 
-use troupe_protocol::access::{SecretTemplate, TemplatePart};
+use troupe_protocol::access::SecretTemplate;
 use troupe_protocol::server::catalog::InstalledVersion;
 use troupe_protocol::server::recipe::InputPermission;
-use troupe_protocol::server::{ClearText, Operation, Sandbox, SandboxChange};
-use troupe_sandbox::HostRule;
-use url::{Position, Url};
+use troupe_protocol::server::{Operation, Sandbox, SandboxChange};
 
 use super::corrections::Corrections;
 use super::distribution::Distribution;
-use crate::draft::missing::input_name;
 use crate::error::RegistryError;
 use crate::process;
+use crate::proposal::Entered;
 
-/// The default ports of URLs, beside those of the web.
-const PORTS: [(&[&str], u16); 6] = [
-    (&["postgres", "postgresql"], 5432),
-    (&["redis", "rediss"], 6379),
-    (&["mysql", "mariadb"], 3306),
-    (&["mongodb"], 27017),
-    (&["mssql", "sqlserver"], 1433),
-    (&["bolt", "neo4j"], 7687),
-];
-
-/// The values that an administrator has entered, and what the node can allow.
-///
-/// A value that only looks like a path or URL must not make the installation fail, so it gets a permission only if the node can
-/// allow it.
-#[derive(Debug, Default)]
-pub struct Entered {
-    /// Inputs, variables and arguments by name.
-    pub texts: BTreeMap<String, ClearText>,
-    /// The names of the texts that are paths which the node can allow.
-    pub paths: BTreeSet<String>,
-    pub can_allow_hosts: bool,
-}
-
-impl Entered {
-    /// The values of a request, for a node that can allow nothing.
-    pub fn new(
-        values: &BTreeMap<String, ClearText>,
-        env: &BTreeMap<String, ClearText>,
-        args: &[String],
-    ) -> Self {
-        let mut entered = Self::default();
-        for (name, value) in values.iter().chain(env) {
-            entered.texts.insert(input_name(name), value.clone());
-        }
-        for (index, arg) in args.iter().enumerate() {
-            let option = arg.split_once('=').filter(|_| arg.starts_with('-'));
-            let value = option.map_or(arg.as_str(), |(_, value)| value);
-            entered
-                .texts
-                .insert(format!("argument {}", index + 1), value.into());
-        }
-        entered
+/// What the values of a version propose. A value that is in the vault keeps what it proposed when it was entered.
+pub(super) fn targets(
+    entered: &Entered,
+    distribution: &Distribution,
+    (before, values): (Option<&InstalledVersion>, &BTreeMap<String, String>),
+    corrections: &Corrections,
+) -> BTreeMap<String, String> {
+    let mut targets = BTreeMap::new();
+    if !distribution.has_sandbox() {
+        return targets;
     }
-
-    /// The path or host that a value proposes.
-    fn target(&self, name: &str, text: &str, declared: Option<InputPermission>) -> Option<String> {
-        let is_path = text.starts_with('/') && !SecretTemplate::is_meant_by(text);
-        match declared {
-            Some(InputPermission::Host) => host_of(text).or_else(|| checked_host(text)),
-            Some(_) if !is_path => None,
-            Some(InputPermission::Read | InputPermission::Write) => Some(text.to_owned()),
-            Some(InputPermission::WriteFolder) => Some(Path::new(text).parent()?.display().to_string()),
-            None if self.paths.contains(name) => process::path(text).ok(),
-            None => host_of(text).filter(|_| self.can_allow_hosts),
-        }
+    if let Some(before) = before {
+        targets.clone_from(&before.proposed);
+        targets.retain(|name, _| values.contains_key(name) || !before.values.contains_key(name));
     }
-
-    /// What the values of a version propose. A value that is in the vault keeps what it proposed when it was entered.
-    pub(super) fn targets(
-        &self,
-        distribution: &Distribution,
-        (before, values): (Option<&InstalledVersion>, &BTreeMap<String, String>),
-        corrections: &Corrections,
-    ) -> BTreeMap<String, String> {
-        let mut targets = BTreeMap::new();
-        if !distribution.has_sandbox() {
-            return targets;
-        }
-        if let Some(before) = before {
-            targets.clone_from(&before.proposed);
-            targets.retain(|name, _| values.contains_key(name) || !before.values.contains_key(name));
-        }
-        let inputs = distribution.inputs();
-        let mut texts = BTreeMap::new();
-        // Only a recipe is trusted with its defaults.
-        for input in inputs
-            .iter()
-            .filter(|input| distribution.recipe.inputs.contains_key(&input.name))
-        {
-            let text = values
-                .get(&input.name)
-                .or(input.default.as_ref())
-                .map_or("", String::as_str);
-            if !SecretTemplate::is_meant_by(text) && !corrections.values.contains_key(&input.name) {
-                texts.insert(&input.name, text);
-            }
-        }
-        for (name, text) in &self.texts {
-            // An empty value stands for the default.
-            if !(text.expose().is_empty() && texts.contains_key(name)) {
-                texts.insert(name, text.expose());
-            }
-        }
-        for (name, text) in texts {
-            let input = inputs.iter().find(|input| input.name == *name);
-            match self.target(name, text, input.and_then(|input| input.permission)) {
-                Some(target) => targets.insert(name.clone(), target),
-                None => targets.remove(name),
-            };
-        }
-        targets
-    }
-}
-
-/// The host and port of a URL, and nothing of its credentials.
-fn host_of(text: &str) -> Option<String> {
-    let mut known = String::new();
-    for part in SecretTemplate::new(text)
-        .unwrap_or_else(|_| SecretTemplate::literal(text))
-        .parts()
+    let inputs = distribution.inputs();
+    let mut texts = BTreeMap::new();
+    // Only a recipe is trusted with its defaults.
+    for input in inputs
+        .iter()
+        .filter(|input| distribution.recipe.inputs.contains_key(&input.name))
     {
-        match part {
-            TemplatePart::Literal(literal) => known.push_str(&literal),
-            // Valid in a password, but not in a host.
-            TemplatePart::Secret(_) => known.push('~'),
+        let text = values
+            .get(&input.name)
+            .or(input.default.as_ref())
+            .map_or("", String::as_str);
+        if !SecretTemplate::is_meant_by(text) && !corrections.values.contains_key(&input.name) {
+            texts.insert(&input.name, text);
         }
     }
-    let url = Url::parse(&known).ok()?;
-    // With an unescaped `/` in the password, a part of the credentials reads as the host.
-    if url[Position::BeforePath..].contains('@') {
-        return None;
+    for (name, text) in &entered.texts {
+        // An empty value stands for the default.
+        if !(text.expose().is_empty() && texts.contains_key(name)) {
+            texts.insert(name, text.expose());
+        }
     }
-    let scheme = url.scheme().split('+').next()?;
-    let usual = PORTS.iter().find(|(schemes, _)| schemes.contains(&scheme));
-    let port = url.port_or_known_default().or(usual.map(|(_, port)| *port))?;
-    let host = url.host_str().filter(|host| !host.contains('*'))?;
-    checked_host(&format!("{host}:{port}"))
-}
-
-fn checked_host(text: &str) -> Option<String> {
-    text.parse::<HostRule>().is_ok().then(|| text.to_owned())
+    for (name, text) in texts {
+        let input = inputs.iter().find(|input| input.name == *name);
+        match entered.target(name, text, input.and_then(|input| input.permission)) {
+            Some(target) => targets.insert(name.clone(), target),
+            None => targets.remove(name),
+        };
+    }
+    targets
 }
 
 /// All permissions that a version proposes.
@@ -194,13 +105,7 @@ pub(super) fn grant(
         writable.extend_from_slice(&new.allow_write);
         new.allow_read
             .retain(|path| !writable.iter().any(|folder| Path::new(path).starts_with(folder)));
-        let added = SandboxChange {
-            allow_read: new.allow_read,
-            allow_write: new.allow_write,
-            allow_hosts: new.allow_hosts,
-            ..SandboxChange::default()
-        };
-        process::change(operation, Some(&added), None)?;
+        process::change(operation, Some(&new.into()), None)?;
     }
     process::change(operation, change, None)?;
     if operation.sandbox.is_some() && !distribution.has_sandbox() {

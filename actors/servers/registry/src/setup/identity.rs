@@ -9,11 +9,10 @@ use troupe_protocol::server::{Operation, ServerName};
 use troupe_store::replicated::LooseRecord;
 
 use super::RegistryDraft;
-use crate::belongings::{
-    ACCEPTED_TOOLS, ACCOUNTS, PACKAGE_LOCKS, SERVER_LISTS, account_of, failed, secret_in, summary_of,
-};
+use crate::belongings::{ACCEPTED_TOOLS, ACCOUNTS, SERVER_LISTS, account_of, failed, secret_in, summary_of};
 use crate::draft::{LOCAL_NAMESPACE, local_manifest, seal};
 use crate::error::RegistryError;
+use crate::package_locks::PACKAGE_LOCKS;
 use crate::record::ServerRecord;
 use crate::set_aside::{Reason, SetAside};
 use crate::shell::now;

@@ -1,6 +1,6 @@
 //! `troupe catalog install` and `troupe catalog upgrade`
 
-use std::{collections::BTreeMap, path::Path, process::ExitCode, time::Duration};
+use std::{collections::BTreeMap, process::ExitCode, time::Duration};
 
 use clap::Args;
 use http::Method;
@@ -8,10 +8,11 @@ use serde::de::DeserializeOwned;
 use serde_json::Value;
 use troupe_protocol::{
     server::{
-        ClearText, OfficialStatus, Sandbox,
+        ClearText, OfficialStatus,
         catalog::{CatalogEntryDetail, Install, SetupInput, Upgrade, UpgradeReport},
     },
     text::escaped,
+    time::Timestamp,
 };
 
 use super::{ENTRIES, SLOW_WITHIN, VersionArgs, words};
@@ -23,7 +24,7 @@ use crate::output::Output;
 use crate::prompt::{ask_yes, has_terminal};
 use crate::servers::server::process::{ProcessArgs, SandboxArgs};
 use crate::servers::server::start::{WaitArgs, show_server, wait_for_test};
-use crate::servers::server::{headings, key_value};
+use crate::servers::server::{headings, installed, key_value, note_consequences};
 
 /// Interval and number of the requests that wait for a new server's tools. Rules and guards can hide all of them.
 const TOOLS_POLL: Duration = Duration::from_millis(50);
@@ -67,12 +68,25 @@ pub struct UpgradeArgs {
     version: Option<String>,
     /// Test the new version and show the changes, but keep the installed version.
     ///
-    /// The new version starts with the server's secrets, unless it names another package or host.
+    /// The new version starts with the server's secrets, unless it names another package or host, or has no sandbox.
     #[arg(long)]
     dry_run: bool,
-    /// Return to the version, values, arguments and permissions from before the last upgrade.
+    /// Return to the version, libraries, values, arguments and permissions from before the last upgrade.
     #[arg(long, conflicts_with = "version")]
     undo: bool,
+    /// With or after --undo: bring back the home folders from before the upgrade. The newer files are kept for seven days.
+    ///
+    /// The earlier files stay for seven days on the node that ran the server during the upgrade.
+    #[arg(long, conflicts_with = "version")]
+    restore_files: bool,
+    /// Keep the command, and resolve its libraries anew. This works for every server that runs npx or uvx in the sandbox. A package
+    /// without a version in the command gets its newest one, too.
+    #[arg(long, conflicts_with_all = ["version", "undo", "restore_files", "values"])]
+    libraries: bool,
+    /// Date as of which --libraries resolves them, such as 2026-12-01, or `now` for an urgent fix [default:
+    /// upstream.library_age_days_min ago].
+    #[arg(long, value_name = "DATE", requires = "libraries", value_parser = date)]
+    as_of: Option<Timestamp>,
     /// New value of an input; can be repeated. Other inputs keep their values.
     #[arg(long = "set", value_name = "INPUT=VALUE", value_parser = key_value)]
     values: Vec<(String, String)>,
@@ -132,13 +146,11 @@ pub async fn install(client: &Client, args: InstallArgs, output: Output) -> Resu
     let installing = client.send_within(Method::POST, &path, &query, &request, SLOW_WITHIN);
     let server = wait_for_test(&entry.name, installing, output).await?;
     let name = server["name"].as_str().unwrap_or_default().to_owned();
-    let sandbox: Option<Sandbox> = typed(server["operation"]["sandbox"].clone())?;
-    let values = server["operation"]["origin"]["installed"]["values"].clone();
+    let proposal = server["proposed_permissions"].clone();
     let ended = show_server(client, &name, "installed", server, args.wait, output).await;
     wait_for_tools(client, &name).await;
-    if let Some(sandbox) = sandbox {
-        note_permissions(&name, &sandbox, &typed(values).unwrap_or_default(), output);
-    }
+    note_consequences(client, std::slice::from_ref(&name), output).await;
+    installed::note_proposal(&name, &proposal, output);
     access::note_closed(client, vec![name], output).await;
     ended
 }
@@ -158,32 +170,6 @@ async fn wait_for_tools(client: &Client, name: &str) {
     }
 }
 
-/// Says what a new server may use, and how to allow more. `values` are those of its inputs, with references for secrets.
-fn note_permissions(name: &str, sandbox: &Sandbox, values: &BTreeMap<String, String>, output: Output) {
-    let (granted, set) = (sandbox.options(), format!("troupe server set {name}"));
-    if !granted.is_empty() {
-        output.note(&format!("{name} runs in a sandbox with {}", granted.join(" ")));
-    }
-    for path in values.values().map(Path::new).filter(|path| path.is_absolute()) {
-        let mut allowed = sandbox.allow_read.iter().chain(&sandbox.allow_write);
-        if !allowed.any(|folder| path.starts_with(folder)) {
-            output.note(&format!(
-                "{name} has no permission for {}; if that is a new file, run `{set} --allow-write {}`",
-                path.display(),
-                path.parent().unwrap_or(path).display()
-            ));
-        }
-    }
-    if !sandbox.allow_read.is_empty() {
-        output.note(&format!("to allow writing, run `{set} --allow-write PATH`"));
-    }
-    if sandbox.allow_hosts.is_empty() {
-        output.note(&format!(
-            "{name} runs in a sandbox without a network; to allow a host, run `{set} --allow-host HOST`"
-        ));
-    }
-}
-
 pub async fn upgrade(client: &Client, args: UpgradeArgs, output: Output) -> Result<(), CliError> {
     let (name, is_confirmed) = (
         &args.name,
@@ -192,6 +178,9 @@ pub async fn upgrade(client: &Client, args: UpgradeArgs, output: Output) -> Resu
     let mut request = Upgrade {
         version: args.version,
         undo: args.undo,
+        restore_files: args.restore_files,
+        libraries: args.libraries,
+        libraries_as_of: args.as_of,
         values: values_of(args.values),
         sandbox: args.sandbox.change_without(client, &args.disallow),
         dry_run: args.dry_run || !is_confirmed,
@@ -213,22 +202,53 @@ pub async fn upgrade(client: &Client, args: UpgradeArgs, output: Output) -> Resu
     }
     if !is_confirmed {
         output.note(&words::changes(&report));
-        ask_yes(&format!(
-            "Change {name} from version {} to {}?",
-            escaped(&report.from),
-            escaped(&report.to)
-        ))?;
+        let question = if report.from == report.to {
+            format!("Make these changes to {name}?")
+        } else {
+            format!(
+                "Change {name} from version {} to {}?",
+                escaped(&report.from),
+                escaped(&report.to)
+            )
+        };
+        ask_yes(&question)?;
         ask_for(report.missing.iter(), &mut request.values)?;
         // What was confirmed, even if the catalogue has changed since.
-        (request.dry_run, request.version) = (false, Some(report.to));
+        if args.libraries {
+            request.libraries_as_of = report.package.and_then(|package| package.libraries_as_of);
+        } else if !args.undo && !args.restore_files {
+            request.version = Some(report.to);
+        }
+        request.dry_run = false;
         answer = send(&request).await?;
     }
     output.show(answer, |report: UpgradeReport| {
-        let (changes, from, to) = (words::changes(&report), escaped(&report.from), escaped(&report.to));
-        match args.dry_run {
-            true => format!("{changes}dry run: {name} keeps version {from}, and would get {to}"),
-            false => format!("{changes}{name} has version {to}; to return to {from}, run `troupe catalog upgrade {name} --undo`"),
+        let changes = words::changes(&report);
+        let from = escaped(&report.from);
+        let to = escaped(&report.to);
+        let undo = format!("run `troupe catalog upgrade {name} --undo`");
+        if args.dry_run && from == to {
+            format!("{changes}dry run: {name} is unchanged")
+        } else if args.dry_run {
+            format!("{changes}dry run: {name} keeps version {from}, and would get {to}")
+        } else if args.restore_files && !args.undo {
+            format!("{changes}{name} has its earlier files")
+        } else if from == to {
+            format!("{changes}{name} has version {to}; to take this change back, {undo}")
+        } else {
+            format!("{changes}{name} has version {to}; to return to {from}, {undo}")
         }
+    })
+}
+
+/// A day stands for its end in UTC.
+fn date(text: &str) -> Result<Timestamp, String> {
+    if text == "now" {
+        return Ok(jiff::Timestamp::now().into());
+    }
+    let time = text.parse().or_else(|_| format!("{text}T23:59:59Z").parse());
+    time.map_err(|_| {
+        "expected a date such as 2026-12-01, a time such as 2026-12-01T09:00:00Z, or `now`".to_owned()
     })
 }
 

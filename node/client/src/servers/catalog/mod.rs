@@ -70,9 +70,12 @@ pub enum CatalogCommand {
     Install(install::InstallArgs),
     /// List installed servers that have a newer version, or whose version is deprecated or deleted.
     Outdated,
-    /// Change the version of an installed server, and show what changes.
+    /// Change the version or the libraries of a server, and show what changes.
     ///
     /// The installed version runs until the new one has passed its test. At a terminal, the command asks before the change.
+    ///
+    /// The test runs on a copy of the shared home folder, not on those of personal accounts, and cannot change allowed paths. If the
+    /// real start fails, the upgrade is taken back, with the home folders. Allowed paths and remote data are never restored.
     ///
     /// Your values, permissions, variables and added arguments stay. If you have changed the command or URL in another
     /// way, the upgrade is refused.

@@ -276,6 +276,21 @@ pub fn changes(report: &UpgradeReport) -> String {
             }
         }
     }
+    if let Some(libraries) = &report.libraries {
+        const LINES_MAX: usize = 20;
+        for change in libraries.changed.iter().take(LINES_MAX) {
+            let _ = writeln!(text, "changed  library {}", escaped(change));
+        }
+        let [changed, added, removed] =
+            [&libraries.changed, &libraries.added, &libraries.removed].map(Vec::len);
+        let _ = writeln!(
+            text,
+            "libraries: {changed} changed, {added} added, {removed} removed"
+        );
+    }
+    if let Some(package) = &report.package {
+        let _ = writeln!(text, "package: {}", escaped(&package.summary()));
+    }
     for missing in &report.missing {
         let _ = writeln!(
             text,

@@ -1,7 +1,6 @@
 //! `troupe server import`
 
 mod env_file;
-mod fetch;
 
 use std::{
     collections::BTreeSet,
@@ -21,6 +20,7 @@ use troupe_protocol::{
 use url::Url;
 
 use super::{local_files, note_consequences, read_input, start};
+use crate::Readers;
 use crate::client::Client;
 use crate::error::CliError;
 use crate::output::Output;
@@ -35,12 +35,21 @@ pub struct ImportArgs {
     /// Print the changes without importing anything.
     #[arg(long)]
     dry_run: bool,
+    /// Run the commands in the sandbox, with locked versions. Each can read the paths and reach the URLs in its entry of a client's file.
+    #[arg(long)]
+    sandbox: bool,
     /// Name of a manually added server that the import may replace, including the credentials of the server; can be
     /// repeated [default: keep manually added servers].
     #[arg(long, value_name = "NAME")]
     replace: Vec<String>,
-    /// Maximum time to wait until the imported servers are online, in milliseconds; 0 disables waiting.
-    #[arg(long, value_name = "MS", default_value_t = 10_000)]
+    /// Maximum time to wait until the imported servers are online, in milliseconds; 0 disables waiting. With --sandbox, the
+    /// default is five minutes.
+    #[arg(
+        long,
+        value_name = "MS",
+        default_value_t = 10_000,
+        default_value_if("sandbox", "true", "300000")
+    )]
     wait_ms: u64,
 }
 
@@ -69,7 +78,12 @@ impl From<Format> for ImportFormat {
     }
 }
 
-pub async fn run(client: &Client, args: &ImportArgs, output: Output) -> Result<ExitCode, CliError> {
+pub async fn run(
+    client: &Client,
+    readers: &dyn Readers,
+    args: &ImportArgs,
+    output: Output,
+) -> Result<ExitCode, CliError> {
     if is_bundle(&args.file) {
         let absolute = match url_of(&args.file) {
             Some(_) => None,
@@ -90,10 +104,11 @@ pub async fn run(client: &Client, args: &ImportArgs, output: Output) -> Result<E
         replace: replace.collect::<Result<_, _>>()?,
         format: args.format.map(ImportFormat::from),
         content: match url_of(&args.file) {
-            Some(url) => fetch::content(url).await?,
+            Some(url) => readers.servers_at(&url).await?,
             None => env_file::included(read_input(&args.file)?, &args.file, output),
         },
         dry_run: args.dry_run,
+        sandbox: args.sandbox,
         folder: folder.flatten().map(|folder| folder.display().to_string()),
     };
     let answer = client.post(&["servers", "import"], &source).await?;
@@ -108,8 +123,8 @@ pub async fn run(client: &Client, args: &ImportArgs, output: Output) -> Result<E
         let started = names.iter().filter(|name| !disabled.contains(name));
         start::note_not_online(client, started, Duration::from_millis(args.wait_ms), output).await;
     }
-    if !args.dry_run {
-        note_consequences(client, &names, output).await;
+    if !args.dry_run && note_consequences(client, &names, output).await && !args.sandbox {
+        output.note("these commands can read the node's data folder, with the key to your secrets. With --sandbox, an import gives each only the paths and URLs in its entry, and locks its versions");
     }
     crate::access::note_closed(client, names, output).await;
     Ok(if has_failed {

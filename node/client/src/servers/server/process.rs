@@ -42,10 +42,16 @@ pub struct SandboxArgs {
     /// A domain does not include addresses of this machine or link-local ones; name such a host, as in localhost:8080.
     #[arg(long, value_name = "HOST[:PORT]", help_heading = headings::SANDBOX)]
     allow_host: Vec<String>,
+    /// Name of a variable of --env that the install scripts of packages get, too, such as PUPPETEER_SKIP_DOWNLOAD; can be repeated.
+    ///
+    /// Install scripts reach all public hosts. What npm's scripts write to their home is added to the server's home folder, where it
+    /// replaces no file.
+    #[arg(long, value_name = "NAME", help_heading = headings::SANDBOX)]
+    install_env: Vec<String>,
     /// Run the process without a sandbox, with all rights of the node's user.
     ///
     /// Troupe forgets the server's permissions.
-    #[arg(long, conflicts_with_all = ["sandbox", "allow_read", "allow_write", "allow_host"], help_heading = headings::SANDBOX)]
+    #[arg(long, conflicts_with_all = ["sandbox", "allow_read", "allow_write", "allow_host", "install_env"], help_heading = headings::SANDBOX)]
     no_sandbox: bool,
 }
 
@@ -78,6 +84,7 @@ impl SandboxArgs {
             allow_read: paths(&self.allow_read),
             allow_write: paths(&self.allow_write),
             allow_hosts: self.allow_host.clone(),
+            install_env: self.install_env.clone(),
             disallow: paths(disallow),
         };
         (change != SandboxChange::default()).then_some(change)

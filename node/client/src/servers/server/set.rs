@@ -52,7 +52,7 @@ pub struct SetArgs {
     wait: WaitArgs,
     #[command(flatten)]
     process: ProcessArgs,
-    /// Remove a permission of the sandbox: a path or a host; can be repeated.
+    /// Remove a permission of the sandbox: a path, a host, or a name of --install-env; can be repeated.
     #[arg(long, value_name = "PATH|HOST", help_heading = headings::SANDBOX)]
     disallow: Vec<String>,
     /// Timeout of tool calls in milliseconds; 0 selects upstream.call_timeout_ms in cluster.toml.
@@ -268,8 +268,19 @@ pub async fn run(
     // A changed command may name a path, which binds the server.
     if patch.command.is_some() || patch.args.is_some() || !patch.env.is_empty() {
         let detail = client.get(&["servers", &name], &[]).await.unwrap_or_default();
-        if let Some(note) = super::placement::note(&detail) {
+        for note in super::placement::note(&detail)
+            .into_iter()
+            .chain(super::installed::package_note(&detail))
+        {
             output.note(&format!("{name}: {note}"));
+        }
+        let is_of_tool = |variable: &String| {
+            ["NPM_", "UV_"]
+                .iter()
+                .any(|start| variable.to_uppercase().starts_with(start))
+        };
+        if !detail["package"].is_null() && patch.env.keys().any(is_of_tool) {
+            output.note(&format!("the installed versions stay; to resolve them with the new variables, run `troupe catalog upgrade {name} --libraries`"));
         }
     }
     ended

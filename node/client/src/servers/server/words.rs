@@ -72,40 +72,16 @@ pub fn detail_in_words(detail: ServerDetail) -> String {
         line("folder", or_dash(cwd.as_ref()));
     }
     let operation = &detail.operation;
+    line(
+        "package",
+        or_dash(detail.package.as_ref().map(|package| package.summary())),
+    );
     line("pass headers", operation.pass_headers.join(", "));
     for (label, value) in placement::lines(operation, detail.placement.as_ref()) {
         line(label, value);
     }
-    if operation.is_process() {
-        let permissions = operation.sandbox.as_ref().map(|sandbox| sandbox.options());
-        let off = || {
-            format!(
-                "off; to restrict the process, run `troupe server set {} --sandbox`",
-                server.name
-            )
-        };
-        line(
-            "sandbox",
-            permissions.as_ref().map_or_else(off, |_| "on".to_owned()),
-        );
-        permissions
-            .into_iter()
-            .flatten()
-            .for_each(|option| line("  permission", option));
-    }
-    for refusal in &detail.refusals {
-        line(
-            "  REFUSED",
-            format!("{}; to allow it, run `{}`", refusal.value, refusal.remedy),
-        );
-    }
-    for restriction in &detail.restrictions {
-        let label = if restriction.holds {
-            "  holds"
-        } else {
-            "  NOT HELD"
-        };
-        line(label, format!("{}: {}", restriction.name, restriction.detail));
+    for (label, value) in sandbox_lines(&detail) {
+        line(label, value);
     }
     let state = if server.idle {
         "; the process starts at the next call"
@@ -157,4 +133,40 @@ pub fn detail_in_words(detail: ServerDetail) -> String {
     line("labels", server.labels.join(", "));
     line("owner", server.owner.clone());
     text
+}
+
+/// The labels and values that describe a server's sandbox.
+fn sandbox_lines(detail: &ServerDetail) -> Vec<(&'static str, String)> {
+    let mut lines = Vec::new();
+    match &detail.operation.sandbox {
+        _ if !detail.operation.is_process() => {}
+        Some(sandbox) => {
+            lines.push(("sandbox", "on".to_owned()));
+            for option in sandbox.options() {
+                lines.push(("  permission", option));
+            }
+        }
+        None => {
+            let name = &detail.summary.name;
+            lines.push((
+                "sandbox",
+                format!("off; to restrict the process, run `troupe server set {name} --sandbox`"),
+            ));
+        }
+    }
+    for refusal in &detail.refusals {
+        lines.push((
+            "  REFUSED",
+            format!("{}; to allow it, run `{}`", refusal.value, refusal.remedy),
+        ));
+    }
+    for restriction in &detail.restrictions {
+        let label = if restriction.holds {
+            "  holds"
+        } else {
+            "  NOT HELD"
+        };
+        lines.push((label, format!("{}: {}", restriction.name, restriction.detail)));
+    }
+    lines
 }

@@ -47,7 +47,7 @@ pub(super) use instructions::StoredInstructions;
 pub use placement::HomeProcesses;
 pub(in crate::upstream) use server::Target;
 pub use server::{OwnProblem, UpstreamHandle};
-pub use trials::Trial;
+pub use trials::{PathUse, Trial};
 
 /// Capacity of the event channel: events buffered for a slow subscriber.
 const EVENTS_MAX: usize = 1_024;

@@ -121,7 +121,7 @@ pub(in crate::upstream) struct PooledServer {
     checking_writes: tokio::sync::Mutex<()>,
     start_progress: Mutex<Option<StartProgress>>,
     /// The last requested restart that this connection has carried out.
-    restarted_at: Mutex<Option<Timestamp>>,
+    pub restarted_at: Mutex<Option<Timestamp>>,
     /// Fingerprint of the secrets that the current connection uses.
     pub secrets_in_use: Mutex<Option<u64>>,
     /// The protocol generation of the last connection.

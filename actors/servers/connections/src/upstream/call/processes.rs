@@ -44,6 +44,7 @@ impl ProcessesByServer {
             server: server.clone(),
             homes: self.homes.get().cloned(),
             running: Arc::default(),
+            starts: tokio::sync::RwLock::default(),
             calls_by_home: Mutex::default(),
             watches_writes: AtomicBool::new(false),
         });
@@ -58,6 +59,7 @@ pub struct ServerProcesses {
     server: ServerName,
     homes: Option<Weak<dyn Homes>>,
     pub(in crate::upstream) running: Arc<SingleProcess>,
+    starts: tokio::sync::RwLock<()>,
     /// By the end of the home's name.
     calls_by_home: Mutex<HashMap<String, Weak<RunningCalls>>>,
     watches_writes: AtomicBool,
@@ -65,6 +67,7 @@ pub struct ServerProcesses {
 
 impl ServerProcesses {
     pub(in crate::upstream) async fn before_start(&self) -> Result<(), String> {
+        drop(self.starts.read().await);
         let Some(homes) = &self.homes else {
             return Ok(());
         };
@@ -108,6 +111,16 @@ impl ServerProcesses {
 
     pub fn are_running(&self) -> bool {
         !self.running.ids().is_empty()
+    }
+
+    /// Makes new processes wait until the result is dropped.
+    pub async fn hold_starts(&self) -> tokio::sync::RwLockWriteGuard<'_, ()> {
+        self.starts.write().await
+    }
+
+    /// Waits for their end.
+    pub async fn ended(&self) {
+        self.running.ended().await;
     }
 
     /// Kills them, and waits for their end. Their connections start them again.

@@ -14,6 +14,7 @@ use crate::upstream::messages::connect_error;
 use crate::upstream::sources::{self, SecretFailure, SecretSource};
 use crate::upstream::transport::connection::Connection;
 use crate::upstream::transport::connection_context::OnNotice;
+use crate::upstream::transport::stdio::sandboxed::InstallAttempt;
 
 /// Resolved secrets exist only for the duration of the attempt. The first attempt does not start a process that was idle.
 pub(super) async fn run(
@@ -48,6 +49,11 @@ pub(super) async fn run(
         options: pooled_server.options.lock().clone(),
         startup: Arc::new(startup),
         processes: Some(Arc::clone(&pooled_server.processes)),
+        install_attempt: InstallAttempt {
+            requested_at: *pooled_server.restarted_at.lock(),
+            fallback_date: None,
+        },
+        test: None,
     };
     let endpoint = match sources::resolve(&server, &transport, secrets, bearers, deadline).await {
         Ok(endpoint) => endpoint,

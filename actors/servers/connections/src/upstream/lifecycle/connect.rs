@@ -6,9 +6,9 @@ use secrecy::ExposeSecret;
 use troupe_adapters::grpc::{self, GrpcServer};
 use troupe_adapters::openapi::{Access, Document, OpenApiServer};
 use troupe_outbound::{BuiltinServer, ConnectOptions, EraPolicy, caller_name, http_client};
-use troupe_protocol::mcp::{Era, Profile};
+use troupe_protocol::mcp::{Era, Profile, method};
 use troupe_protocol::upstream::UpstreamInfo;
-use troupe_runtime::Deadline;
+use troupe_runtime::{Deadline, boxed_future};
 
 use super::greeting::{PendingRefusal, greet_http, greet_stdio, initialize_sse};
 use super::startup::Startup;
@@ -26,6 +26,7 @@ use crate::upstream::transport::http::{HttpLink, SseLink};
 use crate::upstream::transport::stdio::StdioLink;
 use crate::upstream::transport::stdio::environment::inherited_passwords;
 use crate::upstream::transport::stdio::process::SpawnError;
+use crate::upstream::transport::stdio::sandboxed::{InstallAttempt, TestRun};
 
 /// Maximum number of log lines about unusable parts of a document.
 const NOTES_MAX: usize = 50;
@@ -94,6 +95,9 @@ pub(in crate::upstream) struct ConnectionDependencies {
     pub startup: Arc<Startup>,
     /// `None` for a trial, which uses none of the server's files.
     pub processes: Option<Arc<ServerProcesses>>,
+    pub install_attempt: InstallAttempt,
+    /// Present in the trial of a sandboxed server.
+    pub test: Option<Arc<TestRun>>,
 }
 
 impl ConnectionDependencies {
@@ -110,12 +114,52 @@ pub(in crate::upstream) async fn connect(
     dependencies: &ConnectionDependencies,
     hint: Option<Era>,
 ) -> Result<Connection, ConnectFailure> {
-    dependencies
-        .log
-        .redact(endpoint.secrets().chain(inherited_passwords()));
+    let log = &dependencies.log;
+    // A permission is no secret, and an error about it must be able to name it.
+    let is_permission = |value: &str| {
+        let sandbox = dependencies.options.sandbox.as_ref();
+        value.starts_with('/')
+            && sandbox.is_some_and(|sandbox| sandbox.permissions().any(|(_, own)| own == value))
+    };
+    let secrets = endpoint
+        .secrets()
+        .filter(|secret| !is_permission(secret.expose_secret()));
+    log.redact(secrets.chain(inherited_passwords()));
     if let Some(bearer) = endpoint.bearer() {
-        bearer.redact_in(&dependencies.log);
+        bearer.redact_in(log);
     }
+    let mut connected = connect_once(endpoint, dependencies, hint).await;
+    let fallback_date = dependencies.startup.fallback_date.lock().take();
+    if let (Err(failure), Some(date)) = (&connected, fallback_date) {
+        log.note(&format!(
+            "the server has crashed; trying the libraries of its release on {}",
+            date.day()
+        ));
+        let mut earlier = dependencies.clone();
+        earlier.install_attempt.fallback_date = Some(date);
+        dependencies.startup.install_again();
+        let failure = failure.clone();
+        // The first failure explains more than that of a guess.
+        connected = connect_once(endpoint, &earlier, hint).await.map_err(|_| failure);
+    }
+    let connection = connected?;
+    if let Some(confirmation) = connection.confirmation()
+        && !confirmation.confirm(log).await
+    {
+        log.note("restarting with the versions on which the cluster has agreed");
+        connection.close().await;
+        dependencies.startup.install_again();
+        return connect_once(endpoint, dependencies, hint).await;
+    }
+    Ok(connection)
+}
+
+#[boxed_future]
+async fn connect_once(
+    endpoint: &Endpoint,
+    dependencies: &ConnectionDependencies,
+    hint: Option<Era>,
+) -> Result<Connection, ConnectFailure> {
     let start_timeout = dependencies.startup.timeout.duration();
     let refusal = PendingRefusal::default();
     let connecting = connect_in_either_era(endpoint, dependencies, hint, &refusal);
@@ -138,6 +182,8 @@ pub(in crate::upstream) async fn connect(
         .within_timeout(connecting)
         .await
         .unwrap_or_else(|| {
+            // A slow server has not crashed.
+            dependencies.startup.fallback_date.lock().take();
             if let Some(refused) = refusal.take() {
                 return Err(refused.into());
             }
@@ -157,6 +203,21 @@ pub(in crate::upstream) async fn connect(
             .pass_headers
             .clone_from(&dependencies.options.pass_headers);
         dependencies.startup.installed();
+        // Many servers load their libraries only after the handshake.
+        if connection
+            .confirmation()
+            .is_some_and(|installation| !installation.is_known())
+        {
+            let deadline = Deadline::within(start_timeout);
+            let listed = connection
+                .own_request(&dependencies.calls, method::TOOLS_LIST, None, deadline)
+                .await;
+            if let Err(failure) = listed
+                && connection.connection_context.is_gone()
+            {
+                connected = Err(failure.into());
+            }
+        }
     }
     connected.map_err(|failure| match failure {
         ConnectFailure::Other(failure) => {

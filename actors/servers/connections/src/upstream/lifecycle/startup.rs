@@ -11,6 +11,7 @@ use tokio::sync::{OwnedSemaphorePermit, watch};
 use tokio::time::{sleep, timeout};
 use troupe_outbound::programs::installs_packages;
 use troupe_protocol::server::Transport;
+use troupe_protocol::time::Timestamp;
 use troupe_protocol::upstream::StartStep;
 
 use crate::upstream::transport::stdio::installations::Installations;
@@ -47,6 +48,8 @@ pub(in crate::upstream) struct Startup {
     pub timeout: StartTimeout,
     /// Gives the server one process at a time.
     pub single_process: Arc<SingleProcess>,
+    /// The date of the libraries to try if the process that has started crashes.
+    pub fallback_date: Mutex<Option<Timestamp>>,
     is_process: bool,
     step: watch::Sender<StartStep>,
     /// Whether the program has printed that it listens on a port.
@@ -78,12 +81,19 @@ impl Startup {
         Self {
             timeout,
             single_process,
+            fallback_date: Mutex::default(),
             is_process: matches!(transport, Transport::Stdio { .. }),
             step: watch::Sender::new(first_step),
             listens: watch::Sender::new(false),
             on_step,
             installation: Mutex::default(),
         }
+    }
+
+    /// Prepares for another installation within this start.
+    pub fn install_again(&self) {
+        self.step.send_replace(StartStep::WaitingToInstall);
+        self.listens.send_replace(false);
     }
 
     /// Waits for a start to end; `None` if it times out.

@@ -52,6 +52,8 @@ struct Guarded {
     rejects_resource: AtomicBool,
     /// Whether its token endpoint answers 503.
     has_outage: AtomicBool,
+    /// Whether its token endpoint answers 201 in place of 200.
+    answers_created: AtomicBool,
     /// Whether its 401 has no challenge.
     omits_challenge: AtomicBool,
     /// Whether it names another token endpoint, and the number of requests to that.
@@ -104,6 +106,7 @@ async fn serve(lifetime_s: u64) -> Running {
         has_registration: AtomicBool::new(true),
         rejects_resource: AtomicBool::new(false),
         has_outage: AtomicBool::new(false),
+        answers_created: AtomicBool::new(false),
         omits_challenge: AtomicBool::new(false),
         has_moved: AtomicBool::new(false),
         metadata_requests: AtomicUsize::new(0),
@@ -224,11 +227,16 @@ async fn token(
     let number = guarded.numbers.fetch_add(1, Ordering::SeqCst);
     *guarded.admitted.lock() = format!("token{number}");
     *guarded.refresh.lock() = format!("refresh{number}");
-    Json(json!({
+    let status = if guarded.answers_created.load(Ordering::SeqCst) {
+        StatusCode::CREATED
+    } else {
+        StatusCode::OK
+    };
+    let tokens = json!({
         "access_token": format!("token{number}"), "refresh_token": format!("refresh{number}"),
         "token_type": "bearer", "expires_in": guarded.lifetime_s,
-    }))
-    .into_response()
+    });
+    (status, Json(tokens)).into_response()
 }
 
 /// The MCP server, legacy and without sessions.
@@ -371,6 +379,18 @@ async fn a_token_is_renewed_before_it_expires() {
     let refreshed = || server.guarded.refreshed.load(Ordering::SeqCst) >= 2;
     testkit::eventually(testkit::PATIENCE, refreshed).await.unwrap();
     assert_eq!(text(&admitted(&bed).await), "in", "the refresh token rotates");
+}
+
+#[tokio::test]
+async fn tokens_that_come_with_status_201_are_accepted() {
+    let bed = Bed::new().await;
+    let server = serve(3_600).await;
+    server.guarded.answers_created.store(true, Ordering::SeqCst);
+    register_at(&bed, &server);
+    log_in(&bed).await;
+    *server.guarded.admitted.lock() = "another".to_owned();
+    assert_eq!(text(&bed.call("guarded", "x").await.unwrap()), "in");
+    assert_eq!(server.guarded.refreshed.load(Ordering::SeqCst), 1);
 }
 
 #[tokio::test]

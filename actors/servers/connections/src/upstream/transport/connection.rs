@@ -24,6 +24,7 @@ use super::dormant::Recording;
 use super::frame::{self, Dialect};
 use super::http::{self, HttpLink, Mirror, SseLink};
 use super::stdio::StdioLink;
+use super::stdio::sandboxed::Confirmation;
 use crate::upstream::call::calls::{self, CallTable, NewCall};
 use crate::upstream::failure::Failure;
 use crate::upstream::to_client::watch;
@@ -253,6 +254,14 @@ impl Connection {
     pub fn refusals(&self) -> Option<&Refusals> {
         match &self.link {
             Link::Stdio(link) => link.refusals.as_deref(),
+            Link::Http(_) | Link::Sse(_) | Link::Local(_) | Link::Dormant(_) => None,
+        }
+    }
+
+    /// What to record when a process from an installation in the sandbox has answered.
+    pub fn confirmation(&self) -> Option<&Confirmation> {
+        match &self.link {
+            Link::Stdio(link) => link.confirmation.as_deref(),
             Link::Http(_) | Link::Sse(_) | Link::Local(_) | Link::Dormant(_) => None,
         }
     }

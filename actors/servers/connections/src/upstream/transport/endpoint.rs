@@ -181,6 +181,8 @@ pub struct UpstreamSettings {
     pub server_files: Option<Arc<ServerFiles>>,
     /// Without them, each node resolves the versions of packages by itself.
     pub package_locks: Option<Arc<PackageLocks>>,
+    /// How old the releases must be that a new installation in the sandbox gets.
+    pub library_age_min: std::time::Duration,
     /// Without them, a session at a server ends with its connection.
     pub stored_sessions: Option<Arc<StoredSessions>>,
     /// Without them, nothing answers for a server that is late with a list.
@@ -222,6 +224,7 @@ impl Default for UpstreamSettings {
             installations: Arc::default(),
             server_files: None,
             package_locks: None,
+            library_age_min: std::time::Duration::ZERO,
             stored_sessions: None,
             stored_lists: None,
         }

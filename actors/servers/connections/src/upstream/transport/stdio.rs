@@ -39,13 +39,13 @@ mod lines;
 pub(in crate::upstream) mod package_locks;
 pub(in crate::upstream) mod preparation;
 pub(in crate::upstream) mod process;
-mod sandboxed;
+pub(in crate::upstream) mod sandboxed;
 pub(in crate::upstream) mod server_files;
 pub(in crate::upstream) mod single_process;
 
 use lines::{Line, Lines};
 use process::{GroupSignal, Pipes, ProcessTree, SpawnError, input_read};
-use sandboxed::{CommandLine, Confinement};
+use sandboxed::{CommandLine, Confinement, Confirmation};
 use single_process::{ProcessPermit, RunningProcess};
 
 /// Capacity of the queue of lines for one server.
@@ -58,9 +58,6 @@ const WRITE_BATCH_LINES_MAX: usize = 64;
 const LAST_WORDS_WAIT: Duration = Duration::from_millis(100);
 /// How long to wait for the exit status of a process that has closed its output.
 const EXIT_STATUS_WAIT: Duration = Duration::from_millis(500);
-
-/// Maximum size of an error in which the paths that a sandbox refuses are looked for, in bytes.
-pub(in crate::upstream) const ERROR_BYTES_MAX: usize = 4_096;
 
 /// A queued line, and the call whose request it is.
 struct Outgoing {
@@ -80,6 +77,7 @@ pub(in crate::upstream) struct StdioLink {
     permit: ProcessPermit,
     pub sandbox: Option<SandboxSupport>,
     pub refusals: Option<Arc<Refusals>>,
+    pub confirmation: Option<Arc<Confirmation>>,
 }
 
 impl StdioLink {
@@ -139,6 +137,7 @@ impl StdioLink {
         };
         let confined = confinement.as_ref().map(|confinement| &confinement.running);
         let (sandbox, refusals) = confined.map(|own| (own.support(), own.refusals())).unzip();
+        let confirmation = confinement.as_ref().and_then(Confinement::confirmation);
         if let Some(guard) = &settings.orphan_guard {
             tree.guard(guard, command);
         }
@@ -165,7 +164,7 @@ impl StdioLink {
             stop_timeout: Duration::from_millis(settings.stop_timeout_ms),
             startup: Arc::clone(startup),
             permit: permit.clone(),
-            confinement,
+            _confinement: confinement,
             _of_server: of_server,
             _running: running,
         };
@@ -181,6 +180,7 @@ impl StdioLink {
             permit,
             sandbox,
             refusals,
+            confirmation,
         })
     }
 
@@ -307,7 +307,7 @@ struct Pump {
     stop_timeout: Duration,
     startup: Arc<Startup>,
     permit: ProcessPermit,
-    confinement: Option<Confinement>,
+    _confinement: Option<Confinement>,
     /// Dropped last, after the process has ended.
     _of_server: Option<(RunningProcess, Arc<ServerProcesses>)>,
     _running: RunningProcess,
@@ -402,21 +402,7 @@ impl Pump {
         }
     }
 
-    /// Logs the paths in an error of the server that its sandbox does not allow.
-    fn read_error(&self, text: &str) {
-        if let Some(confinement) = self
-            .confinement
-            .as_ref()
-            .filter(|_| text.len() <= ERROR_BYTES_MAX)
-        {
-            confinement.running.refusals().read_error(text, &[]);
-        }
-    }
-
     fn received_message(&self, message: &Message<'_>) {
-        if let Some(error) = message.error {
-            self.read_error(error.get());
-        }
         let answer = self
             .connection_context
             .received(message, None, || self.answer_to());
@@ -530,7 +516,6 @@ impl Pump {
                     self.connection_context
                         .log
                         .push(LogSource::Stderr, None, text.trim_end());
-                    self.read_error(&text);
                 }
             }
         }

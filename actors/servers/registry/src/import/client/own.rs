@@ -93,7 +93,7 @@ mod tests {
                 "http://127.0.0.1:7500".into(),
                 "https://tools.example/troupe".into(),
             ],
-            variables: BTreeMap::new(),
+            ..ImportContext::default()
         };
         let stdio = |line: &str| {
             let mut words = line.split(' ').map(str::to_owned);

@@ -23,6 +23,7 @@ use troupe_protocol::{
         },
     },
 };
+use troupe_registry::proposal::Entered;
 use troupe_runtime::Deadline;
 use troupe_setup::kinds::{Catalogs, ObjectError};
 use utoipa_axum::{router::OpenApiRouter, routes};
@@ -37,7 +38,7 @@ pub const SLOW_PATHS: [&str; 4] = [
     "/api/v1/catalog-entries/{name}/install",
     "/api/v1/servers/{name}/upgrade",
 ];
-const UPGRADE_WITHIN: Duration = Duration::from_secs(15 * 60);
+const UPGRADE_WITHIN: Duration = Duration::from_secs(30 * 60);
 
 pub fn routes() -> OpenApiRouter<ApiState> {
     OpenApiRouter::new()
@@ -185,10 +186,13 @@ async fn install_entry(
     audited.ended(&installed);
     let name = installed?;
     servers::forget_former(&state, &name).await?;
-    Ok((
-        StatusCode::CREATED,
-        Json(servers::detail_of(&state, &name, &caller).await?),
-    ))
+    let mut detail = servers::detail_of(&state, &name, &caller).await?;
+    let entered = Entered::new(&request.values, &request.env, &request.args);
+    detail.proposed_permissions = state
+        .catalogs
+        .proposal(entered, detail.operation.sandbox.as_ref())
+        .await;
+    Ok((StatusCode::CREATED, Json(detail)))
 }
 
 /// Asks the administrators to install an entry.
@@ -264,8 +268,8 @@ async fn list_outdated(State(state): State<ApiState>) -> Json<Vec<OutdatedServer
     Json(state.catalogs.outdated())
 }
 
-/// Changes the version of an installed server, and reports what changes. The installed version runs until the new one has passed its
-/// test.
+/// Changes the version or the libraries of a server, and reports what changes. The installed version runs until the new one has passed
+/// its test. If the new one then does not start, the upgrade fails and is taken back.
 #[utoipa::path(
     post, path = "/api/v1/servers/{name}/upgrade", tag = "catalogs", params(("name" = ServerName, Path)),
     request_body = Upgrade, responses((status = 200, body = UpgradeReport))
@@ -277,8 +281,8 @@ async fn upgrade_server(
     ApiPath(name): ApiPath<ServerName>,
     OptionalJson(request): OptionalJson<Upgrade>,
 ) -> ApiResult<Response> {
-    // The node that runs the server needs the packages, and the allowed paths must exist there.
-    let owner = state.upstreams.node_of(&name, &state.cluster.membership());
+    // The node that runs the server needs the packages, and has the homes and the allowed paths.
+    let owner = state.upstreams.node_of_shared_process(&name);
     if let Some(owner) = owner.filter(|owner| *owner != state.node_id && forwarded.is_none()) {
         let unsendable = |error: String| ApiError::new(Code::Internal, error);
         let body = serde_json::to_vec(&request).map_err(|error| unsendable(error.to_string()))?;

@@ -29,10 +29,11 @@ use troupe_protocol::{
     error::Code,
     health::{HealthHistory, HealthReport, HealthStatus, TestReport},
     server::{
-        Audience, ImportReport, ImportSource, McpGeneration, NewServer, Operation, ServerDetail, ServerName,
-        ServerPage, ServerPatch, ServerQuery, ServerSummary, Sharing,
+        Audience, ImportReport, ImportSource, Libraries, McpGeneration, NewServer, Operation, ServerDetail,
+        ServerName, ServerPage, ServerPatch, ServerQuery, ServerSummary, Sharing,
     },
 };
+use troupe_registry::proposal::Entered;
 use troupe_registry::{ImportContext, RegistryError, account_origin, changed_sandbox, transport_to_test};
 use troupe_runtime::Deadline;
 use utoipa::{IntoParams, ToSchema};
@@ -106,6 +107,7 @@ async fn register_server(
 ) -> ApiResult<Response> {
     prepare(&state, &mut new).await?;
     let subject = new.name.clone().unwrap_or_default();
+    let entered = entered_in(&new);
     let audited = state.auditing(&caller, "server.register", &subject);
     let registered = state.registry.register(new, &caller.principal).await;
     audited.ended(&registered);
@@ -113,8 +115,17 @@ async fn register_server(
     forget_former(&state, &name).await?;
     let location = format!("{}/api/v1/servers/{name}", state.address.path_for(&headers));
     let location = HeaderValue::from_str(&location).unwrap_or(HeaderValue::from_static("/"));
-    let detail = detail_of(&state, &name, &caller).await?;
+    let mut detail = detail_of(&state, &name, &caller).await?;
+    detail.proposed_permissions = state
+        .catalogs
+        .proposal(entered, detail.operation.sandbox.as_ref())
+        .await;
     Ok((StatusCode::CREATED, [(header::LOCATION, location)], Json(detail)).into_response())
+}
+
+fn entered_in(new: &NewServer) -> Entered {
+    let command = new.command.as_deref().unwrap_or_default();
+    Entered::of_command(command, &new.args, new.cwd.as_deref(), new.env.clone())
 }
 
 /// Removes the owners of a former server of this name, if its removal was interrupted.
@@ -135,7 +146,10 @@ async fn import_servers(
     headers: HeaderMap,
     ApiJson(source): ApiJson<ImportSource>,
 ) -> ApiResult<Json<ImportReport>> {
-    let context = import_context(&state, &headers);
+    let mut context = import_context(&state, &headers);
+    if source.sandbox {
+        context.sandbox_limits = state.catalogs.sandbox_limits().await;
+    }
     if source.dry_run {
         let report = state.registry.import(source, context, &caller.principal).await;
         return Ok(Json(report?));
@@ -167,6 +181,7 @@ fn import_context(state: &ApiState, headers: &HeaderMap) -> ImportContext {
     ImportContext {
         node_urls: vec![address.url(), address.local_url(), address.url_for(headers)],
         variables: variables.collect(),
+        ..ImportContext::default()
     }
 }
 
@@ -320,6 +335,11 @@ pub(super) async fn detail_of(
         if let Some(sandbox) = sandbox {
             detail.refusals = state.viewer(&caller.principal).refusals(name, sandbox);
         }
+        if Audience::of(&caller.principal) == Audience::Administrators {
+            detail.package = entry
+                .as_ref()
+                .and_then(|entry| state.registry.installed_package(entry));
+        }
         detail.sharing_note = sharing::note(state, name, &detail.operation).map(str::to_owned);
         // As in the console, nodes are shown to operators.
         if caller.principal.may(Role::Operator) {
@@ -376,11 +396,20 @@ async fn test_server(
             .map(|change| changed_sandbox(Default::default(), change))
             .transpose()?
             .flatten(),
+        libraries: Libraries {
+            as_of: new.libraries_as_of,
+            revision: None,
+        },
         ..ConnectOptions::default()
     };
+    let proposal = state
+        .catalogs
+        .proposal(entered_in(&new), options.sandbox.as_ref())
+        .await;
     let transport = transport_to_test(new)?;
     let audited = state.auditing(&caller, "server.test", &subject);
-    let report = state.health.test(&transport, options, start_timeout).await;
+    let mut report = state.health.test(&transport, options, start_timeout).await;
+    report.proposed_permissions = proposal;
     // The audit log has no credentials, which errors can quote.
     let error = report.error.as_deref().unwrap_or("the server did not respond");
     let outcome = match report.ok {

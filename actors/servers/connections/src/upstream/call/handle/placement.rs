@@ -4,14 +4,17 @@ use std::path::PathBuf;
 use std::sync::{Arc, Weak};
 
 use troupe_outbound::UpstreamError;
+use troupe_protocol::id::NodeId;
+use troupe_protocol::mcp::method;
 use troupe_protocol::server::ServerName;
 use troupe_runtime::{Deadline, boxed_future};
 
 use super::UpstreamsHandle;
-use crate::upstream::call::connection_key::ConnectionKey;
+use crate::upstream::call::connection_key::{ConnectionKey, Identity};
 use crate::upstream::call::pooled_server::PooledServer;
 use crate::upstream::call::processes::{Homes, ServerProcesses, owner_of};
 use crate::upstream::call::running_calls::RunningCalls;
+use crate::upstream::placed::address_of;
 use crate::upstream::transport::connection::Connection;
 
 /// The processes that use one private home.
@@ -89,6 +92,15 @@ impl UpstreamsHandle {
         files.map_or_else(tempfile::tempdir, |files| files.temporary_folder())
     }
 
+    /// The node that runs the shared process of a server, also of one with personal accounts.
+    pub fn node_of_shared_process(&self, name: &ServerName) -> Option<NodeId> {
+        let pool = &self.connection_pool;
+        if !pool.is_placed(name) {
+            return None;
+        }
+        address_of(name, &Identity::Everybody).owner(&pool.cluster.membership())
+    }
+
     /// The processes of a server on this node.
     pub fn processes(&self, name: &ServerName) -> Arc<ServerProcesses> {
         self.connection_pool.processes.of(name)
@@ -104,6 +116,23 @@ impl UpstreamsHandle {
         let pooled_server = pool.server_for(name, &ConnectionKey::SHARED, deadline).await?;
         let ready = pooled_server.ready(deadline).await;
         ready.map(drop).map_err(|error| pooled_server.for_others(error))
+    }
+
+    /// As [`Self::start_here`], and has the process list its tools.
+    ///
+    /// # Errors
+    /// Why it did not answer, for administrators.
+    #[boxed_future]
+    pub async fn check_start_here(&self, name: &ServerName, deadline: Deadline) -> Result<(), UpstreamError> {
+        let pool = &self.connection_pool;
+        let pooled_server = pool.server_for(name, &ConnectionKey::SHARED, deadline).await?;
+        let connection = pooled_server.ready_for(method::TOOLS_CALL, deadline).await?;
+        let listed = connection
+            .own_request(&pooled_server.calls, method::TOOLS_LIST, None, deadline)
+            .await;
+        listed
+            .map(drop)
+            .map_err(|failure| failure.into_error(name, method::TOOLS_LIST))
     }
 
     /// Whether this node is connected to a server, or about to be.

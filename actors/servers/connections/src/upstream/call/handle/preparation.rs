@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use troupe_outbound::UpstreamError;
-use troupe_protocol::server::ServerName;
+use troupe_protocol::server::{Operation, ServerName};
 use troupe_runtime::{Deadline, boxed_future};
 
 use super::UpstreamsHandle;
@@ -13,6 +13,7 @@ use crate::upstream::sources;
 use crate::upstream::transport::stdio::environment::inherited_passwords;
 use crate::upstream::transport::stdio::preparation;
 use crate::upstream::transport::stdio::process::SpawnError;
+use crate::upstream::transport::stdio::sandboxed::{LockedVersions, locked_versions};
 
 const SECRETS_WITHIN: Duration = Duration::from_secs(30);
 const INSTALLED_WITHIN: Duration = Duration::from_secs(600);
@@ -28,10 +29,10 @@ impl UpstreamsHandle {
         let Some(server) = pool.servers.find(name) else {
             return Err(UpstreamError::NotFound(name.clone()));
         };
-        let is_sandboxed = pool.servers.connect_options(name).sandbox.is_some();
+        let options = pool.servers.connect_options(name);
         let Some(transport) = server
             .transport
-            .and_then(|all| preparation::to_install(all, is_sandboxed))
+            .and_then(|all| preparation::to_install(all, options.sandbox.is_some()))
         else {
             return Ok(());
         };
@@ -45,7 +46,13 @@ impl UpstreamsHandle {
         // The server's own log belongs to its process, which may be running.
         let log = Arc::new(LogRing::default());
         log.redact(endpoint.secrets().chain(inherited_passwords()));
-        let installing = Box::pin(preparation::install(name, &endpoint, &pool.settings, &log));
+        let installing = Box::pin(preparation::install(
+            name,
+            &endpoint,
+            &options,
+            &pool.settings,
+            &log,
+        ));
         let error = match tokio::time::timeout(INSTALLED_WITHIN, installing).await {
             Ok(Ok(())) => return Ok(()),
             Ok(Err(error)) => error,
@@ -55,6 +62,17 @@ impl UpstreamsHandle {
             server: name.clone(),
             reason: log.clean(&error.to_string()),
         })
+    }
+
+    /// The versions with which a sandboxed server has answered under these settings, also in a test.
+    #[boxed_future]
+    pub async fn locked_versions(&self, name: &ServerName, operation: &Operation) -> Option<LockedVersions> {
+        locked_versions(name, operation, &self.connection_pool.settings).await
+    }
+
+    /// How old the releases must be that a new installation gets.
+    pub fn library_age_min(&self) -> Duration {
+        self.connection_pool.settings.library_age_min
     }
 
     /// Why this node cannot run the server's command, as a phrase that every user may read. `None` if nothing speaks against it.

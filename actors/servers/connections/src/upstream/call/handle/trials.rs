@@ -6,7 +6,7 @@ use std::time::Duration;
 use futures::future::BoxFuture;
 use secrecy::{ExposeSecret, SecretString};
 use tokio::time::Instant;
-use troupe_outbound::{ConnectOptions, UpstreamError};
+use troupe_outbound::{ConnectOptions, KeptFiles, TestFiles, UpstreamError};
 use troupe_protocol::access::{SecretName, SecretTemplate, TemplatePart};
 use troupe_protocol::mcp::{ListKind, Profile, ToolDescriptor};
 use troupe_protocol::server::{ClearText, SandboxSupport, ServerName, Transport};
@@ -24,6 +24,7 @@ use crate::upstream::lifecycle::trial;
 use crate::upstream::log::LogRing;
 use crate::upstream::messages::connect_error;
 use crate::upstream::sources::{self, SecretFailure, SecretSource};
+use crate::upstream::transport::stdio::sandboxed::{InstallAttempt, TestRun};
 
 /// Result of a connection test.
 #[derive(Debug)]
@@ -36,6 +37,30 @@ pub struct Trial {
     pub connected_within: Duration,
     /// The server's log during the test.
     pub log: Vec<LogLine>,
+    pub path_use: PathUse,
+}
+
+/// What a test has found out about the paths that a sandboxed server may write, and that a test must not change.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum PathUse {
+    /// The outcome does not depend on them.
+    Irrelevant,
+    /// The server failed while they were read-only, and passed with copies of them.
+    ChangesThem,
+    /// The server failed while they were read-only, and they cannot be copied: they are too large, or the node has no namespaces.
+    Unknown,
+}
+
+/// What the attempts of one test have in common.
+struct TrialPlan<'a> {
+    secrets: &'a dyn SecretSource,
+    bearers: &'a Bearers,
+    name: &'a ServerName,
+    transport: &'a Transport,
+    options: ConnectOptions,
+    start_timeout: StartTimeout,
+    install_attempt: InstallAttempt,
+    test: Option<Arc<TestRun>>,
 }
 
 impl UpstreamsHandle {
@@ -65,6 +90,51 @@ impl UpstreamsHandle {
     ) -> Trial {
         let default = Duration::from_millis(self.connection_pool.settings.start_timeout_ms);
         let start_timeout = start_timeout.map_or(StartTimeout::Default(default), StartTimeout::Own);
+        let mut plan = TrialPlan {
+            secrets,
+            bearers,
+            name,
+            transport,
+            options,
+            start_timeout,
+            install_attempt: InstallAttempt::default(),
+            test: None,
+        };
+        let files = self.connection_pool.settings.server_files.as_deref();
+        let (Some(sandbox), Some(files), KeptFiles::Nothing | KeptFiles::Packages) =
+            (&plan.options.sandbox, files, plan.options.kept_files)
+        else {
+            return self.attempt(&plan).await;
+        };
+        let test = Arc::new(TestRun::new(files));
+        plan.test = Some(Arc::clone(&test));
+        plan.install_attempt.requested_at = Some(jiff::Timestamp::now().into());
+        let mut read_only = self.attempt(&plan).await;
+        let lacks_write = !sandbox.allow_write.is_empty() && plan.options.test_files != TestFiles::FirstStart;
+        if read_only.outcome.is_ok() || !lacks_write || !test.has_started() {
+            return read_only;
+        }
+        test.repeat_with_copies();
+        let mut with_copies = self.attempt(&plan).await;
+        if !test.has_started() {
+            read_only.path_use = PathUse::Unknown;
+            return read_only;
+        }
+        if with_copies.outcome.is_ok() {
+            with_copies.path_use = PathUse::ChangesThem;
+        }
+        with_copies
+    }
+
+    async fn attempt(&self, plan: &TrialPlan<'_>) -> Trial {
+        let TrialPlan {
+            secrets,
+            bearers,
+            name,
+            transport,
+            start_timeout,
+            ..
+        } = *plan;
         let began = Instant::now();
         let log = Arc::new(LogRing::default());
         let mut connected_within = Duration::ZERO;
@@ -89,8 +159,10 @@ impl UpstreamsHandle {
                 is_legacy: false,
                 identity: Identity::Everybody,
                 session: None,
-                options,
+                options: plan.options.clone(),
                 processes: None,
+                install_attempt: plan.install_attempt,
+                test: plan.test.clone(),
                 startup: Arc::new(Startup::new(
                     transport,
                     start_timeout,
@@ -121,6 +193,7 @@ impl UpstreamsHandle {
             is_unauthorized,
             connected_within,
             log: log.lines(),
+            path_use: PathUse::Irrelevant,
         }
     }
 

@@ -92,7 +92,10 @@ impl Requests {
             self.forbidden.lock().push(url);
         }
         let mut answer = http::Response::new(Vec::new());
-        *answer.status_mut() = response.status();
+        // Some token endpoints answer 201, and the crate oauth2 would then discard tokens that were issued only once.
+        if !(is_form(&request.request) && response.status().is_success()) {
+            *answer.status_mut() = response.status();
+        }
         *answer.headers_mut() = response.headers().clone();
         *answer.body_mut() = http_client::body_of(response, ANSWER_BYTES_MAX).await?;
         Ok(answer)
@@ -109,11 +112,8 @@ impl Requests {
     }
 
     async fn send(&self, url: &Url, request: &http::Request<Vec<u8>>) -> Result<Response, String> {
-        let content_type = request.headers().get(CONTENT_TYPE);
-        let is_form = content_type
-            .is_some_and(|value| value.as_bytes().starts_with(b"application/x-www-form-urlencoded"));
         let mut body = request.body().clone();
-        if is_form && (self.omits_resource || is_entra(url.as_str())) {
+        if is_form(request) && (self.omits_resource || is_entra(url.as_str())) {
             body = pairs_without_resource(&body).into_bytes();
         }
         let mut headers = request.headers().clone();
@@ -154,6 +154,12 @@ impl OAuthHttpClient for Requests {
     fn execute(&self, request: OAuthHttpRequest) -> OAuthHttpClientFuture<'_> {
         Box::pin(self.answer(request))
     }
+}
+
+/// Of the requests of a login, only those for tokens are forms.
+fn is_form(request: &http::Request<Vec<u8>>) -> bool {
+    let content_type = request.headers().get(CONTENT_TYPE);
+    content_type.is_some_and(|value| value.as_bytes().starts_with(b"application/x-www-form-urlencoded"))
 }
 
 /// The `resource_metadata` of a challenge, if it is at a private IP address of another origin, and as secure as the server.

@@ -1,7 +1,7 @@
 //! The package versions on which all nodes agree, for each command line of a server. Replicated (tree `package_locks`).
 //!
-//! The first writer wins. The lock of a trial belongs to no registration yet; the server's first start adopts it, so that what was
-//! tried is what runs.
+//! A lock is written when the server has answered, and the first writer wins. The lock of a trial belongs to no registration yet; the
+//! server's first start adopts it, so that what was tried is what runs.
 
 use std::cmp::Reverse;
 use std::collections::HashMap;
@@ -12,12 +12,12 @@ use std::{fmt, io};
 use async_compression::tokio::bufread::{GzipDecoder, GzipEncoder};
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
-use serde::{Deserialize, Serialize};
 use tokio::io::AsyncReadExt;
 use troupe_cluster::ClusterHandle;
 use troupe_outbound::KeptFiles;
 use troupe_protocol::cluster::ClusterFormat;
-use troupe_protocol::server::ServerName;
+use troupe_protocol::server::{InstalledPackage, ServerName};
+use troupe_registry::package_locks::{StoredLock, tree};
 use troupe_runtime::Deadline;
 use troupe_store::replicated::{RecordVersion, WRITE_WITHIN};
 use troupe_store::{RecordBatch, ReplicatedTree, Store, StoreError, Versioned, WriteError};
@@ -33,25 +33,20 @@ const UNCLAIMED_KEPT_MS: i64 = 3_600_000;
 const REMOVE_OUTDATED_EVERY: Duration = Duration::from_secs(600);
 const WRITES_MAX: usize = 3;
 
-/// The record under `SERVER/DIGEST`.
-#[derive(Debug, Clone, Serialize, Deserialize)]
-struct StoredLock {
-    /// Tells the server from others of its name. `None` for a trial.
-    registered_at_ms: Option<i64>,
-    stored_at_ms: i64,
-    /// The lock in gzip and Base64.
-    packed: String,
+/// The versions of an installation.
+#[derive(Clone)]
+pub(super) struct PackageLock {
+    /// In the form of its tool.
+    pub text: String,
+    pub package: Option<InstalledPackage>,
 }
 
-impl StoredLock {
-    fn belongs_to(&self, registration: Option<i64>) -> bool {
-        // This node's view of the registry may be older than the record.
-        registration.is_some() && self.registered_at_ms >= registration
-    }
+fn is_recent(lock: &StoredLock, now_ms: i64) -> bool {
+    now_ms - lock.stored_at_ms < UNCLAIMED_KEPT_MS
+}
 
-    fn is_recent(&self, now_ms: i64) -> bool {
-        now_ms - self.stored_at_ms < UNCLAIMED_KEPT_MS
-    }
+fn applies(lock: &StoredLock, registration: Option<i64>) -> bool {
+    lock.belongs_to(registration) || (lock.registered_at_ms.is_none() && is_recent(lock, now_ms()))
 }
 
 #[derive(Debug, thiserror::Error)]
@@ -82,10 +77,6 @@ impl fmt::Debug for PackageLocks {
     }
 }
 
-fn tree(store: &Store) -> ReplicatedTree<StoredLock> {
-    store.replicated("package_locks", 1)
-}
-
 /// Declares the tree to the store.
 pub fn open_trees(store: &Store) {
     tree(store);
@@ -101,41 +92,65 @@ impl PackageLocks {
         }
     }
 
-    /// The lock that holds for the command line with this digest. If there is none, `own` becomes it.
+    /// The lock that holds for the command line with this digest.
+    pub(super) async fn find(
+        &self,
+        server: &ServerName,
+        digest: &str,
+    ) -> Result<Option<PackageLock>, LockError> {
+        let registration = self.registration(server.as_str());
+        let found = self.tree.get(&format!("{server}/{digest}"))?;
+        let Some(found) = found.filter(|lock| applies(lock, registration)) else {
+            return Ok(None);
+        };
+        Ok(Some(PackageLock {
+            text: unpack(&found.packed).await?,
+            package: found.package,
+        }))
+    }
+
+    /// Records that the server has answered with these versions. Returns false if another node was first with others.
     pub(super) async fn agree(
         &self,
         server: &ServerName,
         digest: &str,
         is_trial: bool,
-        own: Option<&str>,
-    ) -> Result<Option<String>, LockError> {
+        own: &PackageLock,
+    ) -> Result<bool, LockError> {
         let key = format!("{server}/{digest}");
         for _ in 0..WRITES_MAX {
-            let (registration, now_ms) = (self.registration(server.as_str()), now_ms());
+            let registration = self.registration(server.as_str());
             let found = self.tree.get_versioned(&key)?;
             let version = found.as_ref().map(|found| found.version);
-            let (text, is_adopted) = match (found.map(|found| found.value), own) {
-                (Some(lock), _) if lock.belongs_to(registration) => {
-                    return Ok(Some(unpack(&lock.packed).await?));
+            if let Some(Versioned { value: lock, .. }) = found
+                && applies(&lock, registration)
+            {
+                if unpack(&lock.packed).await? != own.text {
+                    return Ok(false);
                 }
-                (Some(lock), _) if !is_trial && lock.registered_at_ms.is_none() && lock.is_recent(now_ms) => {
-                    (unpack(&lock.packed).await?, true)
+                let is_complete = lock.package.is_some() && self.is_latest(server, &lock);
+                if lock.belongs_to(registration) && (is_trial || is_complete) {
+                    return Ok(true);
                 }
-                (_, Some(own)) => (own.to_owned(), false),
-                (_, None) => return Ok(None),
-            };
+            }
             let lock = StoredLock {
-                registered_at_ms: registration.filter(|_| !is_trial),
-                stored_at_ms: now_ms,
-                packed: pack(&text).await?,
+                registered_at_ms: if is_trial { None } else { registration },
+                stored_at_ms: now_ms(),
+                packed: pack(&own.text).await?,
+                package: own.package.clone(),
             };
             match self.replace(&key, version, Some(&lock)).await {
                 Err(WriteError::Conflict(_)) => {}
-                Err(error) if !is_adopted => return Err(error.into()),
-                _ => return Ok(Some(text)),
+                written => return Ok(written.map(|()| true)?),
             }
         }
         Err(LockError::Contended)
+    }
+
+    /// The oldest locks are removed, so one to which a server returns must become its latest.
+    fn is_latest(&self, server: &ServerName, lock: &StoredLock) -> bool {
+        let mut others = self.tree.scan_prefix(&format!("{server}/")).flatten();
+        !others.any(|(_, other)| other.registered_at_ms.is_some() && other.stored_at_ms > lock.stored_at_ms)
     }
 
     fn registration(&self, server: &str) -> Option<i64> {
@@ -204,7 +219,7 @@ fn outdated<V>(
             *count += 1;
             *count <= INSTALLATIONS_KEPT
         } else {
-            lock.is_recent(now_ms)
+            is_recent(&lock, now_ms)
         };
         if !is_kept {
             outdated.push((key, version));
@@ -262,6 +277,7 @@ mod tests {
                 registered_at_ms,
                 stored_at_ms,
                 packed: String::new(),
+                package: None,
             };
             (key.to_owned(), lock, ())
         });

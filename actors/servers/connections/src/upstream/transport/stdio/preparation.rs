@@ -5,13 +5,14 @@ use std::path::Path;
 use std::sync::Arc;
 
 use secrecy::SecretString;
-use troupe_outbound::programs::is_for_installation;
+use troupe_outbound::ConnectOptions;
+use troupe_outbound::programs::{is_for_installation, script_of};
 use troupe_protocol::access::{SecretTemplate, TemplatePart};
 use troupe_protocol::server::{Sandbox, ServerName, Transport};
 
 use super::bundle;
 use super::process::{SpawnError, find};
-use super::sandboxed::{self, CommandLine, script_of};
+use super::sandboxed::{self, CommandLine};
 use crate::upstream::log::LogRing;
 use crate::upstream::transport::endpoint::{Endpoint, UpstreamSettings};
 use troupe_outbound::runner::Runner;
@@ -58,6 +59,7 @@ pub(in crate::upstream) fn to_install(mut transport: Transport, is_sandboxed: bo
 pub(in crate::upstream) async fn install(
     server: &ServerName,
     endpoint: &Endpoint,
+    options: &ConnectOptions,
     settings: &UpstreamSettings,
     log: &Arc<LogRing>,
 ) -> Result<(), SpawnError> {
@@ -82,7 +84,7 @@ pub(in crate::upstream) async fn install(
         env,
         bundle: None,
     };
-    sandboxed::install(server, &line, settings, log).await
+    sandboxed::install(server, &line, options, settings, log).await
 }
 
 /// What this node lacks for a command, in words that every user may read. A value with a secret counts as present. Blocks.

@@ -1,10 +1,14 @@
 //! Starts a server in its sandbox.
 //!
 //! # Layout
-//! - here: what a server gets; `packages`: the installation, a step of its own
+//! - here: what a server gets; `test_run`: what it gets in a test
+//! - `installed`: which installation it uses; `folder`: where that lies; `packages`: the installation, a step of its own
 //! - `versions`: what an installation has resolved, for other nodes
 
+mod folder;
+mod installed;
 mod packages;
+mod test_run;
 mod versions;
 
 use std::collections::BTreeMap;
@@ -12,9 +16,11 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use secrecy::{ExposeSecret, SecretString};
-use troupe_outbound::KeptFiles;
+use troupe_outbound::programs::{is_for_installation, script_of};
 use troupe_outbound::runner::Runner;
-use troupe_protocol::server::{Sandbox, ServerName};
+use troupe_outbound::{ConnectOptions, KeptFiles};
+use troupe_protocol::server::{InstalledPackage, Operation, Sandbox, ServerName};
+use troupe_registry::package_locks;
 use troupe_sandbox::{Request, Running};
 
 use super::environment::{certificate_files, for_sandbox};
@@ -23,10 +29,11 @@ use super::server_files::{ServerFiles, Temporary};
 use crate::upstream::lifecycle::connect::ConnectionDependencies;
 use crate::upstream::log::LogRing;
 use crate::upstream::transport::endpoint::UpstreamSettings;
-use packages::Destination;
+pub(in crate::upstream) use installed::{Confirmation, InstallAttempt};
+use installed::{Destination, Installed};
+use packages::Installation;
+pub(in crate::upstream) use test_run::TestRun;
 
-/// Extensions of the files that interpreters run.
-const SCRIPTS: [&str; 9] = ["cjs", "jar", "js", "mjs", "php", "py", "rb", "sh", "ts"];
 const PACKAGES: &str = "packages";
 const NO_FOLDER: &str = "this node has no folder for sandboxes";
 
@@ -43,9 +50,15 @@ pub(super) struct CommandLine<'a> {
 /// What has to live as long as the process.
 pub(super) struct Confinement {
     pub running: Running,
-    _package: Option<packages::Installed>,
+    package: Option<Installed>,
     _temporary: Option<Temporary>,
     _scratch: Temporary,
+}
+
+impl Confinement {
+    pub fn confirmation(&self) -> Option<Arc<Confirmation>> {
+        Some(Arc::clone(&self.package.as_ref()?.confirmation))
+    }
 }
 
 pub(super) async fn spawn(
@@ -93,24 +106,23 @@ pub(super) async fn spawn(
         .iter()
         .map(|(name, value)| (name.clone(), value.expose_secret().to_owned()));
     request.env.extend(own_variables);
+    if let Some(test) = &dependencies.test {
+        let isolated = test.isolate(&dependencies.options.test_files, &mut request).await;
+        isolated.map_err(|error| refused(format!("cannot copy its files for the test: {error}")))?;
+    }
     let mut package = None;
     if let Some(runner) = Runner::of(line.command, line.args) {
-        let packages = if kept == KeptFiles::Nothing {
-            scratch
-        } else {
-            &folder
+        let server = dependencies.calls.server();
+        let mut destination = destination(server, files, &dependencies.options, &dependencies.settings);
+        destination.attempt = dependencies.install_attempt;
+        if kept == KeptFiles::Nothing {
+            let folder = dependencies.test.as_ref().map_or(scratch, |test| &test.folder.0);
+            destination.packages = folder.join(PACKAGES);
+            destination.locks = None;
         }
-        .join(PACKAGES);
-        let locks = dependencies.settings.package_locks.as_deref();
-        let destination = Destination {
-            server: dependencies.calls.server(),
-            packages,
-            locks: locks.filter(|_| kept != KeptFiles::Nothing),
-            is_trial: kept == KeptFiles::Packages,
-        };
-        let installed = packages::install(&runner, line, &destination, files, &dependencies.log).await?;
-        installed.run_with(&mut request);
-        request.package = Some(installed.folder().to_owned());
+        let installation = Installation::new(&runner, line, allowed, files, &dependencies.log)?;
+        let installed = destination.provide(installation).await.map_err(not_installed)?;
+        installed.run_with(&mut request).await.map_err(not_installed)?;
         request.args = runner.args;
         package = Some(installed);
     } else if let Some(bundle) = line.bundle {
@@ -129,12 +141,27 @@ pub(super) async fn spawn(
     }
     let (tree, pipes, (running, scratch)) =
         start(files, request, &dependencies.log).await.map_err(refused)?;
+    if let Some(test) = &dependencies.test {
+        test.note_start();
+    }
+    *dependencies.startup.fallback_date.lock() = package.as_ref().and_then(|package| package.fallback_date);
+    // The value may be a secret, so the log cannot have it.
+    for (name, value) in line.env {
+        if name != "HOME"
+            && !is_for_installation(name)
+            && running.refusals().hides(Path::new(value.expose_secret()))
+        {
+            dependencies.log.warn(&format!(
+                "the sandbox hides the path in the variable {name}; give it to --allow-read or --allow-write"
+            ));
+        }
+    }
     if let Some(warning) = running.warning() {
         dependencies.log.warn(warning);
     }
     let confinement = Confinement {
         running,
-        _package: package,
+        package,
         _temporary: temporary,
         _scratch: scratch,
     };
@@ -145,31 +172,76 @@ pub(super) async fn spawn(
 pub(super) async fn install(
     server: &ServerName,
     line: &CommandLine<'_>,
+    options: &ConnectOptions,
     settings: &UpstreamSettings,
     log: &Arc<LogRing>,
 ) -> Result<(), SpawnError> {
-    let Some(runner) = Runner::of(line.command, line.args) else {
+    let (Some(runner), Some(allowed)) = (Runner::of(line.command, line.args), &options.sandbox) else {
         return Ok(());
     };
     let files = settings.server_files.as_deref();
     let files = files.ok_or_else(|| SpawnError::Sandbox(NO_FOLDER.to_owned()))?;
-    let destination = Destination {
-        server,
-        packages: files.of(server).join(PACKAGES),
-        locks: settings.package_locks.as_deref(),
-        is_trial: false,
-    };
-    packages::install(&runner, line, &destination, files, log).await?;
+    let installation = Installation::new(&runner, line, allowed, files, log)?;
+    let installed = destination(server, files, options, settings)
+        .provide(installation)
+        .await;
+    let confirmation = installed.map_err(not_installed)?.confirmation;
+    // Release 0.3 has shared no versions.
+    if confirmation.is_known() {
+        confirmation.confirm(log).await;
+    }
     Ok(())
 }
 
-pub(super) fn script_of(args: &[String], cwd: Option<&str>) -> Option<PathBuf> {
-    let is_script = |path: &&Path| {
-        path.extension()
-            .is_some_and(|own| SCRIPTS.iter().any(|known| own == *known))
-    };
-    let script = args.iter().map(Path::new).find(is_script)?;
-    Some(Path::new(cwd.unwrap_or_default()).join(script))
+fn destination(
+    server: &ServerName,
+    files: &ServerFiles,
+    options: &ConnectOptions,
+    settings: &UpstreamSettings,
+) -> Destination {
+    Destination {
+        server: server.clone(),
+        packages: files.of(server).join(PACKAGES),
+        locks: settings.package_locks.clone(),
+        is_trial: !matches!(options.kept_files, KeptFiles::All { .. }),
+        libraries: options.libraries,
+        library_age_min: settings.library_age_min,
+        attempt: InstallAttempt::default(),
+    }
+}
+
+fn not_installed(error: std::io::Error) -> SpawnError {
+    SpawnError::Packages(error.to_string())
+}
+
+/// The versions with which a server has answered under some settings, also in a test.
+#[derive(Debug)]
+pub struct LockedVersions {
+    pub package: InstalledPackage,
+    /// The versions of all packages, by name.
+    pub all: BTreeMap<String, Vec<String>>,
+}
+
+pub(in crate::upstream) async fn locked_versions(
+    server: &ServerName,
+    operation: &Operation,
+    settings: &UpstreamSettings,
+) -> Option<LockedVersions> {
+    let runner = package_locks::runner_of(operation)?;
+    let digest = package_locks::digest(&runner, operation.libraries);
+    // A start reports a lock that cannot be read.
+    let lock = settings
+        .package_locks
+        .as_ref()?
+        .find(server, &digest)
+        .await
+        .ok()??;
+    Some(LockedVersions {
+        package: lock
+            .package
+            .unwrap_or_else(|| versions::package_in(&runner, &lock.text)),
+        all: versions::by_name(runner.tool, &lock.text),
+    })
 }
 
 /// The third part of the result has to live as long as the process.

@@ -118,6 +118,15 @@ impl ServerFiles {
         Ok(Temporary(self.temporary_folder()?.keep()))
     }
 
+    /// The same for a folder that its user creates when it needs one.
+    pub(super) fn unused_temporary(&self) -> Temporary {
+        Temporary(
+            self.root
+                .join(TEMPORARY)
+                .join(format!("{:016x}", fastrand::u64(..))),
+        )
+    }
+
     /// Removes the files under the name of an unregistered server, unless they belong to a renamed or restorable one.
     pub(in crate::upstream) fn remove(&self, server: &ServerName) {
         let folder = self.of(server);

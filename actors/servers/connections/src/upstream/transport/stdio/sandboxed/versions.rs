@@ -1,11 +1,12 @@
 //! The versions in an installation, as a lock from which any node can install the same: without paths, registries and credentials.
 
+use std::collections::BTreeMap;
 use std::fs;
 use std::io;
 use std::path::{Path, PathBuf};
 
 use serde_json::{Map, Value, json};
-use sha2::{Digest, Sha256};
+use troupe_protocol::server::InstalledPackage;
 use url::Url;
 
 use crate::upstream::transport::stdio::package_locks::{LOCK_BYTES_MAX, LockError};
@@ -15,10 +16,49 @@ use troupe_outbound::runner::{Runner, Tool};
 const PACKAGES_WITH_CHECKSUMS_MAX: usize = 500;
 const NPM_DEPENDENCIES: [&str; 3] = ["dependencies", "optionalDependencies", "peerDependencies"];
 
-/// Names what a command line installs, in the same way on all nodes and in all releases.
-pub(super) fn digest(runner: &Runner) -> String {
-    let line = json!([runner.tool == Tool::Npm, runner.options, runner.packages]);
-    hex::encode(&Sha256::digest(line.to_string())[..8])
+/// The versions in a lock, by the names of their packages. Of several versions of an npm package, the top one comes first.
+pub(super) fn by_name(tool: Tool, lock: &str) -> BTreeMap<String, Vec<String>> {
+    let mut versions: BTreeMap<String, Vec<String>> = BTreeMap::new();
+    if tool == Tool::Uv {
+        for (name, version) in lock.lines().filter_map(|line| line.split_once("==")) {
+            versions.insert(normal_name(tool, name), vec![version.to_owned()]);
+        }
+        return versions;
+    }
+    let lock: Value = serde_json::from_str(lock).unwrap_or_default();
+    for (path, package) in lock["packages"].as_object().into_iter().flatten() {
+        if let Some((above, name)) = path.rsplit_once("node_modules/")
+            && let Some(version) = package["version"].as_str()
+        {
+            let known = versions.entry(name.to_owned()).or_default();
+            let position = if above.is_empty() { 0 } else { known.len() };
+            known.insert(position, version.to_owned());
+        }
+    }
+    versions
+}
+
+/// The name and version of the command's package in a lock.
+pub(super) fn package_in(runner: &Runner, lock: &str) -> InstalledPackage {
+    let name = runner
+        .package()
+        .map(|package| normal_name(runner.tool, package.name));
+    let versions = name
+        .as_ref()
+        .and_then(|name| by_name(runner.tool, lock).remove(name));
+    InstalledPackage {
+        name,
+        version: versions.and_then(|versions| versions.into_iter().next()),
+        ..InstalledPackage::default()
+    }
+}
+
+/// PyPI does not tell these spellings apart (PEP 503).
+fn normal_name(tool: Tool, name: &str) -> String {
+    match tool {
+        Tool::Npm => name.to_owned(),
+        Tool::Uv => name.to_ascii_lowercase().replace(['_', '.'], "-"),
+    }
 }
 
 /// The lock of the complete installation in a folder.
@@ -163,15 +203,5 @@ mod tests {
             fs::create_dir_all(packages.join(name)).unwrap();
         }
         assert_eq!(read(Tool::Uv, folder.path()).unwrap(), "a==1.0\nb_c==2.0+cpu\n");
-    }
-
-    #[test]
-    fn the_digest_depends_only_on_what_is_installed() {
-        let of = |command: &str, package: &str, argument: &str| {
-            digest(&Runner::of(command, &[package.to_owned(), argument.to_owned()]).unwrap())
-        };
-        assert_eq!(of("npx", "a", "x"), of("/opt/bin/npx", "a", "y"));
-        assert_ne!(of("npx", "a", "x"), of("npx", "a@2", "x"));
-        assert_ne!(of("npx", "a", "x"), of("uvx", "a", "x"));
     }
 }

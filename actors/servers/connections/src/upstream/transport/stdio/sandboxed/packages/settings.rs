@@ -32,24 +32,37 @@ pub(super) struct Settings {
     pub options: Vec<String>,
     pub env: Variables,
     pub readable: Vec<PathBuf>,
-    /// Symbolic links with their targets. A relative link is in the private home folder.
+    /// Symbolic links in the private home folder, with their targets.
     pub links: Vec<(PathBuf, PathBuf)>,
     /// The `.npmrc` of the private home folder.
     pub npmrc: String,
     /// With their ports.
     pub hosts: Vec<String>,
+    /// Whether the tool has a date or a minimum age for releases.
+    pub has_date: bool,
+    /// npm's `allow-scripts`: packages, with or without a version.
+    pub allowed_scripts: Vec<String>,
 }
 
 impl Installation<'_> {
     /// The standard output and the standard error output of the tool outside the sandbox.
     async fn ask(&self, args: &[String], own: Variables) -> io::Result<(String, String)> {
+        self.ask_program(&self.runner.tool.beside(self.line.command), args, own)
+            .await
+    }
+
+    pub(super) async fn ask_program(
+        &self,
+        name: &str,
+        args: &[String],
+        own: Variables,
+    ) -> io::Result<(String, String)> {
         let cwd = std::path::absolute(self.line.cwd.unwrap_or("."))?;
         let path = variable(self.line, "PATH").unwrap_or_default();
         let folders = std::env::split_paths(&path).flat_map(|folder| cwd.join(folder).canonicalize());
         let path = std::env::join_paths(folders.filter(|folder| !self.files.contains(folder)));
         let path = path.map_err(io::Error::other)?;
-        let name = self.runner.tool.beside(self.line.command);
-        let tool = which::which_in(&name, Some(&path), &cwd).map_err(io::Error::other)?;
+        let tool = which::which_in(name, Some(&path), &cwd).map_err(io::Error::other)?;
         let spawned = spawn_bare(&tool, |process| {
             process.envs(inherited(true, std::env::vars_os())).envs(own);
             process.env("PATH", &path).current_dir(&cwd).args(args)
@@ -104,17 +117,19 @@ impl Installation<'_> {
     }
 
     /// Some of the server's variables.
-    fn own(&self, is_wanted: impl Fn(&str) -> bool) -> Variables {
+    pub(super) fn own(&self, is_wanted: impl Fn(&str) -> bool) -> Variables {
         let own = self.line.env.iter().filter(|(name, _)| is_wanted(name));
         own.map(|(name, value)| (name.clone(), value.expose_secret().to_owned()))
             .collect()
     }
 }
 
-async fn all_of(output: impl AsyncRead + Unpin) -> io::Result<String> {
-    let mut text = String::new();
-    output.take(TEXT_BYTES_MAX).read_to_string(&mut text).await?;
-    Ok(text)
+/// The beginning of a tool's output. The rest is read too, because the tool must not wait for a reader.
+pub(super) async fn all_of(mut output: impl AsyncRead + Unpin) -> io::Result<String> {
+    let mut bytes = Vec::new();
+    (&mut output).take(TEXT_BYTES_MAX).read_to_end(&mut bytes).await?;
+    tokio::io::copy(&mut output, &mut tokio::io::sink()).await?;
+    Ok(String::from_utf8_lossy(&bytes).into_owned())
 }
 
 /// A variable of the server, or else of the node.

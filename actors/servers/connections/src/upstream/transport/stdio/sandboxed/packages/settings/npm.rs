@@ -7,7 +7,7 @@ use serde_json::Value;
 use troupe_outbound::programs::is_for_installation;
 use url::Url;
 
-use super::{Installation, Settings, Variables, certificates, hosts_in, text_of};
+use super::{Installation, Settings, Variables, certificates, hosts_in, link, text_of};
 use crate::upstream::transport::stdio::environment::is_secret;
 
 /// Only at this level does npm mention a file that it cannot read. It must not write a file.
@@ -23,12 +23,20 @@ const SECRET_BYTES_MIN: usize = 8;
 pub(in super::super) async fn of(installation: &Installation<'_>) -> io::Result<(Settings, Settings)> {
     let mut download = installation.settings_of_variables(true).await;
     let mut scripts = installation.settings_of_variables(false).await;
-    download.options.clone_from(&installation.runner.options);
+    // npm refuses this option and this variable in a project, but not the same in the `.npmrc` of the scripts.
+    download.options = installation.runner.options_without(&["--allow-scripts"]);
+    download.env.retain(|name, _| {
+        !name
+            .replace('-', "_")
+            .eq_ignore_ascii_case("npm_config_allow_scripts")
+    });
+    scripts.env.extend(installation.script_variables());
+    let mut args = vec!["config".to_owned(), "list".to_owned()];
+    args.extend_from_slice(&installation.runner.options);
     if !installation.chooses_proxy().await {
         download.options.extend(NO_PROXY.map(str::to_owned));
+        args.extend(NO_PROXY.map(str::to_owned));
     }
-    let mut args = vec!["config".to_owned(), "list".to_owned()];
-    args.extend(download.options.iter().cloned());
     args.extend(QUESTION.split(' ').map(str::to_owned));
     let (mut listing, remarks) = installation
         .ask(&args, installation.own(is_for_installation))
@@ -105,9 +113,7 @@ fn use_file(
         )));
     }
     match kind {
-        "project" => download
-            .links
-            .push((installation.folder.join(".npmrc"), file.to_owned())),
+        "project" => link(&installation.folder.0.join(".npmrc"), file)?,
         "user" | "global" => download.options.push(format!("--{option}={shown}")),
         _ => {}
     }
@@ -148,6 +154,15 @@ fn use_setting(
         scripts.readable.extend(certificates(&text));
     } else if key == "nodedir" {
         scripts.readable.push(Path::new(&text).join("include/node"));
+    } else if key == "before" || key == "min-release-age" {
+        download.has_date |= !value.is_null();
+    } else if key == "allow-scripts" {
+        let lists = value.as_array().into_iter().flatten().filter_map(Value::as_str);
+        scripts.allowed_scripts.extend(
+            lists
+                .flat_map(|list| list.split(','))
+                .map(|name| name.trim().to_owned()),
+        );
     }
     if (is_secret(key) && !is_registry) || NOT_FOR_SCRIPTS.contains(&key) {
         return Ok(());

@@ -7,7 +7,7 @@ use percent_encoding::percent_decode_str;
 use regex::Regex;
 use troupe_outbound::programs::is_for_installation;
 
-use super::{Installation, Settings, Variables, hosts_in, variable};
+use super::{Installation, Settings, Variables, hosts_in, link, variable};
 use crate::upstream::transport::stdio::sandboxed::CommandLine;
 use crate::upstream::transport::stdio::sandboxed::versions::entries;
 use troupe_outbound::runner::Runner;
@@ -22,7 +22,10 @@ pub(in super::super) async fn of(installation: &Installation<'_>) -> io::Result<
     let mut settings = installation.settings_of_variables(true).await;
     settings.options.clone_from(&runner.options);
     let own = installation.own(|name| is_for_installation(name) || name == "XDG_CONFIG_HOME");
-    let (hosts, paths) = locations(installation, &runner.options, own).await?;
+    settings.env.extend(installation.script_variables());
+    let shown = shown_settings(installation, &runner.options, own).await?;
+    settings.has_date = shown.contains("exclude_newer: Some(");
+    let (hosts, paths) = locations(&shown)?;
     check_paths(installation, &paths).await?;
     settings.hosts = hosts;
     settings.readable.extend(paths);
@@ -54,11 +57,11 @@ pub(in super::super) async fn of(installation: &Installation<'_>) -> io::Result<
     }
 
     // uv adds the Pythons that it downloads to this folder, and skips a Python whose own folder is a link.
-    let pythons = installation.folder.join("python");
+    let pythons = installation.folder.0.join("python");
     for python in managed_pythons(line) {
         let place = pythons.join(python.file_name().unwrap_or_default());
         for part in ["bin", "include", "lib"] {
-            settings.links.push((place.join(part), python.join(part)));
+            link(&place.join(part), &python.join(part))?;
         }
         settings.readable.push(python.join("include"));
     }
@@ -66,8 +69,8 @@ pub(in super::super) async fn of(installation: &Installation<'_>) -> io::Result<
         settings.env.remove(name);
     }
     for (name, folder) in [
-        ("UV_TOOL_DIR", installation.folder.join("tools")),
-        ("UV_TOOL_BIN_DIR", installation.folder.join("bin")),
+        ("UV_TOOL_DIR", installation.folder.0.join("tools")),
+        ("UV_TOOL_BIN_DIR", installation.folder.0.join("bin")),
         ("UV_PYTHON_INSTALL_DIR", pythons),
     ] {
         settings.env.insert(name.to_owned(), folder.display().to_string());
@@ -75,22 +78,27 @@ pub(in super::super) async fn of(installation: &Installation<'_>) -> io::Result<
     Ok(settings)
 }
 
-/// The hosts and the paths in uv's settings.
-async fn locations(
+/// uv's settings in one line.
+async fn shown_settings(
     installation: &Installation<'_>,
     options: &[String],
     own: Variables,
-) -> io::Result<(Vec<String>, Vec<PathBuf>)> {
+) -> io::Result<String> {
     let mut args = ["tool", "install", "--show-settings"].map(str::to_owned).to_vec();
     let is_quiet = |option: &str| option == "--quiet" || option.starts_with("-q");
     args.extend(options.iter().filter(|option| !is_quiet(option)).cloned());
     args.push("package".to_owned());
     let (answer, _) = installation.ask(&args, own).await?;
-    let answer: String = answer.lines().map(str::trim).collect();
-    let (mut hosts, mut paths) = (hosts_in(&answer).collect::<Vec<_>>(), Vec::new());
+    Ok(answer.lines().map(str::trim).collect())
+}
+
+/// The hosts and the paths in uv's settings.
+fn locations(shown: &str) -> io::Result<(Vec<String>, Vec<PathBuf>)> {
+    let mut hosts: Vec<String> = hosts_in(shown).collect();
+    let mut paths = Vec::new();
     for found in Regex::new(LOCATION)
         .map_err(io::Error::other)?
-        .captures_iter(&answer)
+        .captures_iter(shown)
     {
         let part = |name: &str| found.name(name).map_or("", |part| part.as_str());
         match part("scheme") {
@@ -118,7 +126,7 @@ async fn check_paths(installation: &Installation<'_>, paths: &[PathBuf]) -> io::
     if paths.is_empty() {
         return Ok(());
     }
-    let (_, of_node) = locations(installation, &[], Variables::new()).await?;
+    let (_, of_node) = locations(&shown_settings(installation, &[], Variables::new()).await?)?;
     let is_public = |path: &Path| path.canonicalize().is_ok_and(|real| real.starts_with("/usr"));
     match paths
         .iter()

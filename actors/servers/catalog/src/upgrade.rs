@@ -1,0 +1,408 @@
+//! Plans and tests an upgrade: to another version, to newer libraries, or back.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use serde_json::Value;
+use troupe_connections::upstream::LockedVersions;
+use troupe_outbound::TestFiles;
+use troupe_placement::HomeSnapshots;
+use troupe_protocol::cluster::ClusterFormat;
+use troupe_protocol::mcp::ToolDescriptor;
+use troupe_protocol::server::catalog::{CatalogEntryQuery, Difference, Origin, Upgrade, UpgradeReport};
+use troupe_protocol::server::{
+    Audience, LastUpgrade, Libraries, OfficialStatus, Operation, ServerEntry, ServerName,
+};
+use troupe_protocol::time::Timestamp;
+use troupe_registry::install::Replacement;
+use troupe_registry::package_locks::runner_of;
+use troupe_registry::proposal::Entered;
+use troupe_registry::{Installation, RegistryError, check_install_format};
+use troupe_runtime::Deadline;
+
+use crate::installer::{Verdict, not_installable};
+use crate::switch::Switch;
+use crate::{CatalogError, Catalogs, now};
+
+const LIST_WITHIN: Duration = Duration::from_secs(30);
+
+impl Catalogs {
+    /// Changes the version or the libraries of a server. The installed ones run until the new ones have passed their test.
+    ///
+    /// # Errors
+    /// As [`Self::install`]; the server is as before then, unless the error says otherwise.
+    pub async fn upgrade(
+        self: &Arc<Self>,
+        name: &ServerName,
+        request: &Upgrade,
+    ) -> Result<UpgradeReport, CatalogError> {
+        let claim = self.claim(name)?;
+        let server = self.parts.registry.view().get(name.as_str());
+        let server = server.ok_or_else(|| RegistryError::NotFound {
+            name: name.to_string(),
+        })?;
+        let upgrader = Upgrader {
+            catalogs: self,
+            server: &server,
+            request,
+            homes: self.parts.placement.snapshots(&server),
+            installed: self
+                .parts
+                .upstreams
+                .locked_versions(name, &server.operation)
+                .await,
+        };
+        let Some(mut plan) = upgrader.plan().await? else {
+            return Ok(unchanged(&server));
+        };
+        let restores = upgrader.snapshot_to_restore()?;
+        upgrader.test(&mut plan, restores).await?;
+        let Replacement {
+            installation,
+            mut report,
+            ..
+        } = plan;
+        let operation = installation.operation.clone();
+        if !request.dry_run {
+            let switch = Switch {
+                catalogs: Arc::clone(self),
+                former: Arc::clone(&server),
+                is_undo: request.undo,
+                restores,
+            };
+            report.notes.extend(switch.run_to_end(installation, claim).await?);
+        }
+        upgrader.compare_libraries(&operation, &mut report).await;
+        Ok(report)
+    }
+}
+
+/// One request for one server.
+struct Upgrader<'a> {
+    catalogs: &'a Catalogs,
+    server: &'a ServerEntry,
+    request: &'a Upgrade,
+    homes: Option<HomeSnapshots>,
+    installed: Option<LockedVersions>,
+}
+
+impl Upgrader<'_> {
+    fn invalid(&self, what: &str) -> CatalogError {
+        CatalogError::Invalid(format!("server {} {what}", self.server.name))
+    }
+
+    /// `None` if the server already has the version.
+    async fn plan(&self) -> Result<Option<Replacement>, CatalogError> {
+        let request = self.request;
+        let operation = &self.server.operation;
+        let format = self.catalogs.parts.registry.cluster_format();
+        check_install_format(request.sandbox.as_ref(), request.libraries, format)?;
+        if request.libraries_as_of.is_some() && !request.libraries {
+            return Err(CatalogError::Invalid(
+                "`libraries_as_of` requires `libraries`".to_owned(),
+            ));
+        }
+        let has_previous_version = operation
+            .origin
+            .as_ref()
+            .is_some_and(|origin| origin.previous.is_some());
+        let keeps_version = if request.undo {
+            !has_previous_version
+        } else {
+            request.restore_files
+        };
+        let plan = match &operation.origin {
+            _ if request.libraries || keeps_version => Some(self.with_same_command()?),
+            Some(origin) => self.with_other_version(origin).await?,
+            None => {
+                return Err(self.invalid(
+                    "is not from a catalogue; change it with `troupe server set`, or resolve its libraries anew with --libraries",
+                ));
+            }
+        };
+        let Some(mut plan) = plan else { return Ok(None) };
+        if format >= ClusterFormat::V5 {
+            plan.installation.operation.libraries = self.libraries_after(&plan);
+        }
+        if request.undo && !request.restore_files && operation.is_process() {
+            let mut note =
+                "the server's files stay as the upgrade has left them; check that it finds its data"
+                    .to_owned();
+            if operation
+                .last_upgrade
+                .is_some_and(|last| self.has_snapshot(last.at))
+            {
+                let name = &self.server.name;
+                note.push_str(&format!(". After the undo, `troupe catalog upgrade {name} --restore-files` brings back the earlier home folder"));
+            }
+            plan.report.notes.push(note);
+        }
+        Ok(Some(plan))
+    }
+
+    /// Newer libraries, their undoing, or earlier files.
+    fn with_same_command(&self) -> Result<Replacement, CatalogError> {
+        let request = self.request;
+        if request.undo && self.server.operation.last_upgrade.is_none() {
+            return Err(self.invalid("has no upgrade to undo"));
+        }
+        let has_other_change = !request.values.is_empty()
+            || request.sandbox.is_some()
+            || (request.version.is_some() && !request.undo);
+        if has_other_change || (request.libraries && (request.undo || request.restore_files)) {
+            return Err(self.invalid("cannot get other libraries or files together with other changes; make them one after the other"));
+        }
+        let mut installation = Installation::of_server(self.server, self.server.revision);
+        if request.libraries {
+            if runner_of(&self.server.operation).is_none() {
+                return Err(self
+                    .invalid("has no libraries that Troupe installs; that needs npx or uvx, and --sandbox"));
+            }
+            // An undo goes one step back.
+            if let Some(origin) = &mut installation.operation.origin {
+                origin.previous = None;
+            }
+        }
+        Ok(Replacement {
+            installation,
+            report: unchanged(self.server),
+            has_other_recipient: false,
+        })
+    }
+
+    async fn with_other_version(&self, origin: &Origin) -> Result<Option<Replacement>, CatalogError> {
+        let Self {
+            catalogs,
+            server,
+            request,
+            ..
+        } = *self;
+        let mut query = CatalogEntryQuery {
+            catalog: Some(origin.catalog.to_string()),
+            version: request.version.clone(),
+            via: None,
+        };
+        let (new, status) = if request.undo {
+            let registry = catalogs.parts.registry.view();
+            let previous = origin
+                .previous
+                .as_ref()
+                .and_then(|previous| registry.manifest(&server.name, &previous.version));
+            let previous = previous.ok_or_else(|| self.invalid("has no upgrade to undo"))?;
+            query.version = Some(previous.version.clone());
+            let listed = catalogs.entry(&origin.entry, &query, Audience::Administrators);
+            (
+                previous,
+                listed.map_or(OfficialStatus::Active, |listed| listed.entry.status),
+            )
+        } else {
+            let found = catalogs.installable(&origin.entry, &query).await?;
+            (found.manifest, found.entry.status)
+        };
+        if server.manifest.version == new.version
+            && !request.undo
+            && request.values.is_empty()
+            && request.sandbox.is_none()
+        {
+            return Ok(None);
+        }
+        let entered = catalogs
+            .examined(Entered::new(&request.values, &BTreeMap::new(), &[]))
+            .await;
+        let mut plan = Replacement::new((server, origin), (&server.manifest, &new), (request, &entered))?;
+        let notes = &mut plan.report.notes;
+        match status {
+            OfficialStatus::Active => {}
+            OfficialStatus::Deprecated => notes.push(format!(
+                "the catalogue marks version {} as deprecated",
+                new.version
+            )),
+            OfficialStatus::Deleted => {
+                notes.push(format!("the catalogue has deleted version {}", new.version))
+            }
+        }
+        if plan.has_other_recipient {
+            notes.push("another host or package gets the server's values and secrets".to_owned());
+        }
+        Ok(Some(plan))
+    }
+
+    fn libraries_after(&self, plan: &Replacement) -> Libraries {
+        let operation = &self.server.operation;
+        if self.request.undo {
+            return operation
+                .last_upgrade
+                .map(|last| last.former_libraries)
+                .unwrap_or_default();
+        }
+        let usual = now().minus(self.catalogs.parts.upstreams.library_age_min());
+        let present = self
+            .installed
+            .as_ref()
+            .and_then(|installed| installed.package.libraries_as_of);
+        // An earlier date would take back the fixes that the server has.
+        let later = present.filter(|present| *present > usual);
+        let as_of = if self.request.libraries {
+            // With a given date, a crash fails the upgrade instead of bringing older libraries.
+            Some(self.request.libraries_as_of.or(later).unwrap_or(usual).min(now()))
+        } else if plan.report.from != plan.report.to && operation.is_process() {
+            plan.installation.tested_at().or(later)
+        } else {
+            return operation.libraries;
+        };
+        Libraries {
+            as_of,
+            revision: Some(self.server.revision),
+        }
+    }
+
+    fn has_snapshot(&self, at: Timestamp) -> bool {
+        self.homes.as_ref().is_some_and(|homes| homes.folder(at).exists())
+    }
+
+    fn snapshot_to_restore(&self) -> Result<Option<Timestamp>, CatalogError> {
+        if !self.request.restore_files {
+            return Ok(None);
+        }
+        let at = match self.server.operation.last_upgrade {
+            Some(last) if self.request.undo => Some(last.at),
+            Some(LastUpgrade { undoes: None, .. }) => {
+                return Err(
+                    self.invalid("can get its earlier files only with its earlier version; add --undo")
+                );
+            }
+            last => last.and_then(|last| last.undoes),
+        };
+        if !at.is_some_and(|at| self.has_snapshot(at)) {
+            return Err(self.invalid(
+                "has no files from before an upgrade on its present node. The node that ran it during the upgrade keeps them for \
+                 seven days; move the server there, or leave out --restore-files",
+            ));
+        }
+        Ok(at)
+    }
+
+    async fn test(&self, plan: &mut Replacement, restores: Option<Timestamp>) -> Result<(), CatalogError> {
+        let report = &mut plan.report;
+        let operation = &plan.installation.operation;
+        let is_unconfined = operation.is_process() && operation.sandbox.is_none();
+        if self.request.dry_run && (plan.has_other_recipient || !report.missing.is_empty()) {
+            report
+                .notes
+                .push("the new version was not started, so its tools are unknown".to_owned());
+            return Ok(());
+        }
+        if self.request.dry_run && is_unconfined {
+            report
+                .notes
+                .push("not tested: without the sandbox, a start could change the server's files".to_owned());
+            return Ok(());
+        }
+        let old_tools = self.present_tools().await;
+        let home = self.homes.as_ref().and_then(|homes| homes.shared_home(restores));
+        let files = home.map_or(TestFiles::Empty, TestFiles::CopyOf);
+        let new_tools = match self.catalogs.test(&plan.installation, files).await? {
+            Verdict::Passed(tools) => {
+                report.is_tested = true;
+                Some(tools)
+            }
+            Verdict::ChangesPaths(tools) => {
+                let note = "not tested on its allowed paths: the new version changes them at its start, which an undo does not take back. It has started on a copy of them";
+                report.notes.push(note.to_owned());
+                Some(tools)
+            }
+            Verdict::MayChangePaths(reason) => {
+                report.notes.push(format!("not tested: a test cannot change the allowed paths, and the new version does not start without that: {reason}"));
+                None
+            }
+            Verdict::NeedsLogin => None,
+            Verdict::Failed(reason) => return Err(self.failed_test(&reason, is_unconfined)),
+        };
+        report.tools = old_tools
+            .zip(new_tools)
+            .map(|(old, new)| Difference::of(definitions(&old), definitions(&new)));
+        if report.tools.is_none() {
+            report.notes.push(
+                "the tools were not compared, because a version is offline or requires a login".to_owned(),
+            );
+        }
+        Ok(())
+    }
+
+    async fn present_tools(&self) -> Option<Arc<Vec<ToolDescriptor>>> {
+        let deadline = Deadline::within(LIST_WITHIN);
+        let upstream = self
+            .catalogs
+            .parts
+            .upstreams
+            .get(&self.server.name, deadline)
+            .await
+            .ok()?;
+        upstream.tools(deadline).await.ok()
+    }
+
+    /// The reason comes last, because the web UI finds an advised permission there.
+    fn failed_test(&self, reason: &str, is_unconfined: bool) -> CatalogError {
+        let name = &self.server.name;
+        let last_upgrade = self.server.operation.last_upgrade;
+        let can_restore = self.request.undo
+            && !self.request.restore_files
+            && last_upgrade.is_some_and(|last| self.has_snapshot(last.at));
+        let state = if is_unconfined {
+            "keeps its version, but without the sandbox the test may have changed its files"
+        } else if can_restore {
+            "is unchanged. If the earlier version cannot read the present files, add --restore-files"
+        } else {
+            "is unchanged"
+        };
+        not_installable(format!(
+            "the upgrade failed its test, and {name} {state}: {reason}"
+        ))
+    }
+
+    async fn compare_libraries(&self, operation: &Operation, report: &mut UpgradeReport) {
+        let new = self
+            .catalogs
+            .parts
+            .upstreams
+            .locked_versions(&self.server.name, operation)
+            .await;
+        // The manifest of a server that was added by its command has a version of its own.
+        if operation.origin.is_none() {
+            let version = |locked: &Option<LockedVersions>| {
+                let version = locked.as_ref().and_then(|locked| locked.package.version.clone());
+                version.unwrap_or_else(|| "unknown".to_owned())
+            };
+            report.from = version(&self.installed);
+            report.to = version(&new);
+        }
+        let Some(new) = new else { return };
+        if let Some(old) = &self.installed {
+            let mut difference = Difference::of(old.all.clone(), new.all.clone());
+            for name in &mut difference.changed {
+                *name = format!(
+                    "{name} from {} to {}",
+                    old.all[name].join(", "),
+                    new.all[name].join(", ")
+                );
+            }
+            report.libraries = Some(difference);
+        }
+        report.package = Some(new.package);
+    }
+}
+
+fn unchanged(server: &ServerEntry) -> UpgradeReport {
+    UpgradeReport {
+        from: server.manifest.version.clone(),
+        to: server.manifest.version.clone(),
+        ..UpgradeReport::default()
+    }
+}
+
+fn definitions(tools: &[ToolDescriptor]) -> impl Iterator<Item = (String, Option<Value>)> {
+    tools
+        .iter()
+        .map(|tool| (tool.name.clone(), serde_json::from_str(tool.raw.get()).ok()))
+}

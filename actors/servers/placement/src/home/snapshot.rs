@@ -1,0 +1,134 @@
+//! The homes of a server as they were at an upgrade, in `servers/.upgrades/FOLDER.TIME` on the node that ran it.
+//!
+//! They are plain folders, so that a test can start on a copy of one, and an administrator can take a single file out.
+
+use std::fs::{self, File};
+use std::io;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::time::Duration;
+
+use troupe_protocol::server::{ServerEntry, ServerName};
+use troupe_protocol::time::Timestamp;
+use troupe_sandbox::copy_missing;
+use troupe_store::files::sync_folder;
+
+use super::folders::{Folders, entries};
+use super::in_background;
+use crate::error::PlacementError;
+use crate::shared::{Shared, now};
+
+pub(super) const SNAPSHOTS: &str = ".upgrades";
+const KEPT_FOR: Duration = Duration::from_hours(7 * 24);
+
+/// The homes of one server on this node, and their snapshots.
+pub struct HomeSnapshots {
+    shared: Arc<Shared>,
+    server: ServerName,
+    folders: Folders,
+    /// The name of the home that all callers share.
+    shared_home: String,
+}
+
+impl HomeSnapshots {
+    /// `None` for a server without homes on this node.
+    pub(crate) fn of(shared: &Arc<Shared>, server: &ServerEntry) -> Option<Self> {
+        let folders = shared.folders(&server.name).ok()?;
+        folders.has_home_of(server.created_at).then(|| Self {
+            shared: Arc::clone(shared),
+            server: server.name.clone(),
+            folders,
+            shared_home: format!("{}-shared", server.created_at.unix_ms()),
+        })
+    }
+
+    /// The folder of the snapshot of this time, whether or not it exists.
+    pub fn folder(&self, at: Timestamp) -> PathBuf {
+        self.folders.beside(SNAPSHOTS, at)
+    }
+
+    /// The home that all callers share: that of a snapshot, or the present one.
+    pub fn shared_home(&self, snapshot: Option<Timestamp>) -> Option<PathBuf> {
+        let homes = snapshot.map_or_else(|| self.folders.homes(), |at| self.folder(at));
+        Some(homes.join(&self.shared_home)).filter(|home| home.is_dir())
+    }
+
+    /// Copies the homes. No process should run meanwhile.
+    ///
+    /// # Errors
+    /// When the disk fails, or lacks the space.
+    pub async fn take(&self, at: Timestamp) -> Result<(), PlacementError> {
+        let local = self.shared.local(&self.server);
+        let _folders = local.folders.read().await;
+        self.copy(self.folders.homes(), at).await
+    }
+
+    /// Kills the server's processes, and brings back the homes of a snapshot. Those that they replace become the snapshot `kept_as`.
+    ///
+    /// # Errors
+    /// As [`Self::take`].
+    pub async fn restore(&self, at: Timestamp, kept_as: Timestamp) -> Result<(), PlacementError> {
+        let local = self.shared.local(&self.server);
+        let _folders = local.folders.write().await;
+        // Another node may have taken the files over, and would not see the result.
+        if self
+            .shared
+            .placed(&self.server)
+            .is_ok_and(|(_, placement)| !placement.runs_on(self.shared.own))
+        {
+            return Err(PlacementError::NotHere);
+        }
+        self.copy(self.folder(at), kept_as).await?;
+        self.shared.upstreams.processes(&self.server).kill().await;
+        let copy = self.folder(kept_as);
+        let mut homes = self.folders.home_names()?;
+        homes.retain(|home| copy.join(home).exists());
+        self.folders.exchange(&copy, &homes)?;
+        self.shared.outdate_long_calls(&self.server).await;
+        Ok(())
+    }
+
+    async fn copy(&self, homes: PathBuf, to: Timestamp) -> Result<(), PlacementError> {
+        let unfinished = self.shared.upstreams.temporary_folder()?;
+        let snapshot = self.folder(to);
+        in_background(move || {
+            let is_wanted = |path: &Path| path.components().count() != 2 || !path.ends_with("tmp");
+            copy_missing(&homes, unfinished.path(), u64::MAX, &is_wanted)?;
+            #[cfg(target_os = "linux")]
+            rustix::fs::syncfs(File::open(unfinished.path())?).map_err(io::Error::from)?;
+            let all = snapshot.parent().unwrap_or(&snapshot);
+            fs::create_dir_all(all)?;
+            fs::rename(unfinished.path(), &snapshot)?;
+            Ok(sync_folder(all)?)
+        })
+        .await
+    }
+}
+
+/// Deletes the snapshots in this folder whose time is over. Blocks.
+pub(super) fn delete_expired(all: &Path) -> io::Result<()> {
+    for snapshot in entries(all)? {
+        let taken_at_ms = snapshot.extension().and_then(|time| time.to_str()?.parse().ok());
+        if taken_at_ms.is_some_and(|ms| Timestamp::from_unix_ms(ms).plus(KEPT_FOR) < now()) {
+            fs::remove_dir_all(snapshot)?;
+        }
+    }
+    Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_snapshot_stays_for_seven_days() {
+        let all = tempfile::tempdir().unwrap();
+        let snapshots = [167, 169].map(|hours| {
+            let taken_at = now().minus(Duration::from_hours(hours));
+            all.path().join(format!("notes.2.{}", taken_at.unix_ms()))
+        });
+        snapshots.iter().try_for_each(fs::create_dir).unwrap();
+        delete_expired(all.path()).unwrap();
+        assert_eq!(snapshots.map(|snapshot| snapshot.exists()), [true, false]);
+    }
+}

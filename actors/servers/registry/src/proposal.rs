@@ -1,0 +1,198 @@
+//! The permissions that the paths and URLs of a server propose, whichever way it is added.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::{Path, PathBuf};
+
+use troupe_outbound::programs::{is_for_installation, script_of};
+use troupe_outbound::runner::Runner;
+use troupe_protocol::access::{SecretTemplate, TemplatePart};
+use troupe_protocol::server::recipe::InputPermission;
+use troupe_protocol::server::{ClearText, Sandbox};
+use troupe_sandbox::{HostRule, Refusal};
+use url::{Position, Url};
+
+use crate::draft::missing::input_name;
+use crate::process;
+
+/// The default ports of URLs, beside those of the web.
+const PORTS: [(&[&str], u16); 6] = [
+    (&["postgres", "postgresql"], 5432),
+    (&["redis", "rediss"], 6379),
+    (&["mysql", "mariadb"], 3306),
+    (&["mongodb"], 27017),
+    (&["mssql", "sqlserver"], 1433),
+    (&["bolt", "neo4j"], 7687),
+];
+
+/// What a node can allow. The default is a node that can allow nothing.
+#[derive(Debug, Clone, Default)]
+pub struct SandboxLimits {
+    /// The node's data folder, which no permission may overlap.
+    pub data: PathBuf,
+    pub can_allow_hosts: bool,
+}
+
+impl SandboxLimits {
+    fn can_allow(&self, path: &Path) -> bool {
+        // A path such as /dev/stderr would lead to a file of the node's own process.
+        if !path.is_absolute() || path.starts_with("/dev") || path.starts_with("/proc") {
+            return false;
+        }
+        match (path.canonicalize(), self.data.canonicalize()) {
+            (Ok(real), Ok(data)) => !real.starts_with(&data) && !data.starts_with(&real),
+            _ => false,
+        }
+    }
+}
+
+/// The values that an administrator has entered, and what the node can allow.
+///
+/// A value that only looks like a path or URL must not make the installation fail, so it gets a permission only if the node can
+/// allow it.
+#[derive(Debug, Clone, Default)]
+pub struct Entered {
+    /// Inputs, variables and arguments by name.
+    pub texts: BTreeMap<String, ClearText>,
+    /// The names of the texts that are paths which the node can allow.
+    pub paths: BTreeSet<String>,
+    /// The folders of the paths that do not exist yet.
+    folders_of_new_files: Vec<String>,
+    pub can_allow_hosts: bool,
+}
+
+impl Entered {
+    /// The values of a request, for a node that can allow nothing.
+    pub fn new(
+        values: &BTreeMap<String, ClearText>,
+        env: &BTreeMap<String, ClearText>,
+        args: &[String],
+    ) -> Self {
+        let mut entered = Self::default();
+        for (name, value) in values.iter().chain(env) {
+            entered.texts.insert(input_name(name), value.clone());
+        }
+        for (index, arg) in args.iter().enumerate() {
+            let value = match arg.split_once('=') {
+                Some((option, value)) if option.starts_with('-') => value,
+                _ => arg,
+            };
+            entered
+                .texts
+                .insert(format!("argument {}", index + 1), value.into());
+        }
+        entered
+    }
+
+    /// The same for a command line, without what only installs or starts the server.
+    pub fn of_command(
+        command: &str,
+        args: &[String],
+        cwd: Option<&str>,
+        mut env: BTreeMap<String, ClearText>,
+    ) -> Self {
+        env.retain(|name, _| !is_for_installation(name) && name != "PATH" && name != "HOME");
+        let mut args = match Runner::of(command, args) {
+            Some(runner) => runner.args,
+            None => {
+                let script = script_of(args, None);
+                let others = args
+                    .iter()
+                    .filter(|arg| script.as_deref() != Some(Path::new(arg)));
+                others.cloned().collect()
+            }
+        };
+        args.extend(cwd.map(str::to_owned));
+        Self::new(&BTreeMap::new(), &env, &args)
+    }
+
+    /// Finds out which permissions a node can give to the values. Blocks.
+    #[must_use]
+    pub fn examined(mut self, limits: &SandboxLimits) -> Self {
+        self.can_allow_hosts = limits.can_allow_hosts;
+        for (name, text) in &self.texts {
+            let path = Path::new(text.expose());
+            if limits.can_allow(path) {
+                self.paths.insert(name.clone());
+            } else if let Some(folder) = path.parent()
+                && limits.can_allow(folder)
+                && !path.exists()
+            {
+                self.folders_of_new_files.push(folder.display().to_string());
+            }
+        }
+        self
+    }
+
+    /// The path or host that a value proposes.
+    pub(crate) fn target(&self, name: &str, text: &str, declared: Option<InputPermission>) -> Option<String> {
+        let is_path = text.starts_with('/') && !SecretTemplate::is_meant_by(text);
+        match declared {
+            Some(InputPermission::Host) => host_of(text).or_else(|| checked_host(text)),
+            Some(_) if !is_path => None,
+            Some(InputPermission::Read | InputPermission::Write) => Some(text.to_owned()),
+            Some(InputPermission::WriteFolder) => Some(Path::new(text).parent()?.display().to_string()),
+            None if self.paths.contains(name) => process::path(text).ok(),
+            None if self.can_allow_hosts => host_of(text),
+            None => None,
+        }
+    }
+
+    /// What the values propose beyond `granted`: reading their paths, reaching their URLs, and writing the folders of new files.
+    pub fn proposal(&self, granted: &Sandbox) -> Option<Sandbox> {
+        let mut needed = Vec::new();
+        for (name, text) in &self.texts {
+            match self.target(name, text.expose(), None) {
+                Some(path) if path.starts_with('/') => needed.push(Refusal::Read(path.into())),
+                Some(host) => needed.push(Refusal::Host(host)),
+                None => {}
+            }
+        }
+        needed.extend(
+            self.folders_of_new_files
+                .iter()
+                .map(|folder| Refusal::Write(folder.into())),
+        );
+        let mut proposal = Sandbox::default();
+        for permission in needed {
+            if permission.is_lifted_by(granted) || permission.is_lifted_by(&proposal) {
+                continue;
+            }
+            let list = match permission {
+                Refusal::Read(_) => &mut proposal.allow_read,
+                Refusal::Write(_) => &mut proposal.allow_write,
+                Refusal::Host(_) | Refusal::PrivateHost(_) => &mut proposal.allow_hosts,
+            };
+            list.push(permission.subject());
+        }
+        (proposal != Sandbox::default()).then_some(proposal)
+    }
+}
+
+/// The host and port of a URL, and nothing of its credentials.
+fn host_of(text: &str) -> Option<String> {
+    let mut known = String::new();
+    for part in SecretTemplate::new(text)
+        .unwrap_or_else(|_| SecretTemplate::literal(text))
+        .parts()
+    {
+        match part {
+            TemplatePart::Literal(literal) => known.push_str(&literal),
+            // Valid in a password, but not in a host.
+            TemplatePart::Secret(_) => known.push('~'),
+        }
+    }
+    let url = Url::parse(&known).ok()?;
+    // With an unescaped `/` in the password, a part of the credentials reads as the host.
+    if url[Position::BeforePath..].contains('@') {
+        return None;
+    }
+    let scheme = url.scheme().split('+').next()?;
+    let usual = PORTS.iter().find(|(schemes, _)| schemes.contains(&scheme));
+    let port = url.port_or_known_default().or(usual.map(|(_, port)| *port))?;
+    let host = url.host_str().filter(|host| !host.contains('*'))?;
+    checked_host(&format!("{host}:{port}"))
+}
+
+fn checked_host(text: &str) -> Option<String> {
+    text.parse::<HostRule>().is_ok().then(|| text.to_owned())
+}

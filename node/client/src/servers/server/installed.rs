@@ -1,0 +1,55 @@
+//! What every command that installs a server says afterwards: its package, and what it can reach.
+
+use serde::Deserialize;
+use serde_json::Value;
+use troupe_protocol::server::{InstalledPackage, Sandbox};
+use troupe_protocol::text::escaped;
+
+use crate::output::Output;
+
+/// The notes on a server. Those that several servers share are equal.
+pub fn notes(detail: &Value) -> Vec<String> {
+    let mut notes = Vec::from_iter(package_note(detail));
+    let Ok(sandbox) = Sandbox::deserialize(&detail["operation"]["sandbox"]) else {
+        return notes;
+    };
+    if !sandbox.options().is_empty() {
+        notes.push(format!("runs in a sandbox with {}", as_options(&sandbox)));
+    }
+    if !sandbox.allow_read.is_empty() {
+        notes.push("to allow writing, run `troupe server set NAME --allow-write PATH`".to_owned());
+    } else if sandbox.allow_write.is_empty() {
+        notes.push("sees no folder but its private home; to allow one, run `troupe server set NAME --allow-read PATH`".to_owned());
+    }
+    if sandbox.allow_hosts.is_empty() {
+        notes.push("runs in a sandbox without a network; to allow a host, run `troupe server set NAME --allow-host HOST`".to_owned());
+    }
+    notes
+}
+
+/// The installed version, or that nothing fixes it.
+pub fn package_note(detail: &Value) -> Option<String> {
+    if detail["is_unpinned"] == true {
+        let note = "the command names no version of its package, so a failover can change the version; name one, or use --sandbox";
+        return Some(note.to_owned());
+    }
+    let package = InstalledPackage::deserialize(&detail["package"]).ok()?;
+    Some(format!("installed {}", escaped(&package.summary())))
+}
+
+/// Prints the `proposed_permissions` of a response as a command.
+pub fn note_proposal(name: &str, proposal: &Value, output: Output) {
+    if let Ok(proposal) = Sandbox::deserialize(proposal) {
+        output.note(&format!(
+            "{name} has no permission for paths or URLs that it was given; to allow them, run `troupe server set {name} {}`",
+            as_options(&proposal)
+        ));
+    }
+}
+
+pub fn as_options(sandbox: &Sandbox) -> String {
+    let words = sandbox
+        .permissions()
+        .flat_map(|(option, value)| [option, value.as_str()]);
+    shlex::try_join(words).unwrap_or_default()
+}
