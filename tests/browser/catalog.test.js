@@ -200,4 +200,20 @@ describe("catalogue", { skip: whyAbsent("sandbox") }, () => {
     await page.getByText("No paths or hosts are allowed.").waitFor();
     assert.equal(await read(), true);
   });
+
+  test("the test of a new server proposes the path in its command", async () => {
+    const page = await loggedIn(browser, node);
+    const file = join(node.folder, "prices.txt");
+    writeFileSync(file, "content");
+    await visit(page, "/registry");
+    await press(page, "Add server");
+    await page.getByRole("textbox", { name: "Command" }).fill(`python3 ${join(SERVERS, "reaching.py")} ${file}`);
+    await page.getByLabel("Name", { exact: true }).fill("prices");
+    await page.getByLabel("Run in a sandbox").check();
+    await press(page, "Test connection");
+    await press(page, "Allow and test again");
+    await press(page, "Add");
+    await page.getByRole("list", { name: "Permissions" }).getByText(file).waitFor();
+    assertNoComplaints(page, "proposing");
+  });
 });

@@ -17,8 +17,16 @@ pub struct Registries {
 impl Registries {
     /// `None` if this machine cannot run a sandbox.
     pub async fn start() -> Option<Self> {
+        Self::of_script(concat!(env!("CARGO_MANIFEST_DIR"), "/servers/registries.py")).await
+    }
+
+    /// npm and PyPI alone, with the packages that a test [releases](Self::release).
+    pub async fn with_dates() -> Option<Self> {
+        Self::of_script(concat!(env!("CARGO_MANIFEST_DIR"), "/servers/dated_registry.py")).await
+    }
+
+    async fn of_script(script: &str) -> Option<Self> {
         let (programs, address) = (parts::sandbox()?, free_address());
-        let script = concat!(env!("CARGO_MANIFEST_DIR"), "/servers/registries.py");
         let line = ["python3", script, &address.port().to_string()].map(str::to_owned);
         let path = std::env::var("PATH").unwrap_or_default();
         Some(Self {
@@ -36,6 +44,12 @@ impl Registries {
     pub fn node(&self) -> NodeOptions {
         let set = |node: NodeOptions, (name, value): &(&str, String)| node.environment(name, value);
         self.environment.iter().fold(NodeOptions::default(), set)
+    }
+
+    /// Releases a version of `notes` or `library`; `tests/servers/dated_registry.py` says what `code` does.
+    pub async fn release(&self, name: &str, version: &str, days_ago: u32, code: &str) {
+        let order = json!({ "name": name, "version": version, "days_ago": days_ago, "code": code });
+        self.api.post("/publish", &order).await.ok();
     }
 
     /// Adds versions, or changes their status.

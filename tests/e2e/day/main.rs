@@ -9,10 +9,12 @@
 //! - [`day`]: the cluster, one agent that uses it and one that does not, and their differences
 //! - [`jobs`]: what the agents do
 //! - [`failover`]: a node dies, with servers as their READMEs add them
+//! - [`import`]: a client's configuration is imported into the sandbox
 
 mod agent;
 mod day;
 mod failover;
+mod import;
 mod jobs;
 mod servers;
 

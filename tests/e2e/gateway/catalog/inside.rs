@@ -162,6 +162,31 @@ async fn a_layer_outlasts_upgrades_and_moves_between_overlay_and_copy() {
 }
 
 #[tokio::test]
+async fn a_layer_follows_the_version_of_python() {
+    let Some(place) = Place::new().await else { return };
+    let steps = [
+        ("1", "lib/python3.11", place.plain),
+        ("2", "lib/python3.12", place.best),
+        ("1", "lib/python3.11", place.plain),
+    ];
+    for (number, (version, folder, support)) in steps.into_iter().enumerate() {
+        let installed = place.data.path().join(version).join(folder);
+        fs::create_dir_all(&installed).unwrap();
+        fs::write(installed.join("code"), version).unwrap();
+        let request = Request {
+            python_folder: Some(folder.into()),
+            ..place.request(version, &format!("printf x >> {folder}/data; cat {folder}/*"))
+        };
+        let (child, _running) = place.start(support, request).await.unwrap();
+        let output = child.wait_with_output().await.unwrap().stdout;
+        assert_eq!(
+            String::from_utf8(output).unwrap(),
+            format!("{version}{}", "x".repeat(number + 1))
+        );
+    }
+}
+
+#[tokio::test]
 async fn a_python_server_writes_beside_its_code_with_and_without_namespaces() {
     let Some(registries) = Registries::start().await else {
         return;

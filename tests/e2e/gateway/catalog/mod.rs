@@ -5,11 +5,13 @@ mod following;
 mod idle;
 mod inside;
 mod install;
+mod libraries;
 mod recipes;
 mod refusals;
 mod sandbox;
 mod sources;
 mod tools;
+mod upgrades;
 
 use std::time::Duration;
 
@@ -27,6 +29,25 @@ fn reaching() -> Vec<String> {
 /// Runs a command whose arguments have no spaces.
 async fn run(node: &Node, line: &str) -> troupe_tests::cli::Printed {
     node.cli(&line.split(' ').collect::<Vec<_>>()).await
+}
+
+/// All that a successful command prints.
+async fn printed(node: &Node, line: &str) -> String {
+    let printed = run(node, line).await;
+    printed.stderr.clone() + &printed.ok()
+}
+
+/// Adds a catalogue with these versions of a package.
+async fn add_versions(node: &Node, kind: &str, package: &str, versions: &[&str]) {
+    let mut entries = Vec::new();
+    for version in versions {
+        let mut entry = entry(kind, package, version, json!([]));
+        entry["name"] = json!("com.example/notes");
+        entries.push(entry);
+    }
+    let file = node.scratch().join("catalogue.json");
+    std::fs::write(&file, json!(entries).to_string()).unwrap();
+    printed(node, &format!("catalog add company {}", file.display())).await;
 }
 
 /// The text of a tool's result, or of its error.

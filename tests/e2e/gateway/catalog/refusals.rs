@@ -8,7 +8,7 @@ use troupe_tests::api::Api;
 use troupe_tests::mcp::{self, Era};
 use troupe_tests::{Cluster, Node, eventually, parts};
 
-use super::{PATIENCE, assert_has, call, reaching, run};
+use super::{PATIENCE, assert_has, call, printed, reaching, run};
 
 /// The text that follows the server's own in a failed call; empty without one.
 async fn notice(api: &Api, tool: &str, target: &str) -> String {
@@ -87,4 +87,68 @@ async fn a_refused_path_has_its_remedy_and_users_do_not_learn_what_exists() {
     run(&node, &remedy).await.ok();
     assert_eq!(listed(&node.api).await, Value::Null);
     call(&node, "own", "write", &absent).await.unwrap();
+}
+
+#[tokio::test]
+async fn a_hidden_path_is_recorded_although_the_call_succeeds() {
+    let Some(_) = parts::sandbox() else { return };
+    let node = Node::start().await;
+    let folder = node.scratch();
+    node.add_server_with("own", &["--sandbox"], &reaching()).await;
+    let plain = node.call_tool("own", "own", json!({ "target": "user" })).await;
+    assert_eq!(listed(&node.api).await, Value::Null);
+    let result = node
+        .call_tool("own", "own", json!({ "target": "user", "folder": folder }))
+        .await;
+    assert_eq!(result, plain);
+    let remedy = format!("troupe server set own --allow-read {}", folder.display());
+    assert_has(&printed(&node, "server show own").await, &[&remedy]);
+}
+
+#[tokio::test]
+async fn adding_a_server_only_proposes_permissions() {
+    let Some(_) = parts::sandbox() else { return };
+    let node = Node::start().await;
+    let folder = node.scratch().display().to_string();
+    let values =
+        format!("--env DATABASE=postgres://app:password-5f1c@127.0.0.1/shop -- npx -y absent {folder}");
+    let output = printed(&node, &format!("server add own --sandbox --disabled {values}")).await;
+    let proposal = format!("troupe server set own --allow-read {folder} --allow-host 127.0.0.1:5432");
+    assert_has(&output, &[&proposal, "sees no folder", "without a network"]);
+    assert!(
+        !output.contains("password") && !output.contains("failover can change"),
+        "{output}"
+    );
+    assert!(!node.data().join("servers/own/packages").exists());
+
+    let output = printed(&node, &format!("server add free --disabled {values}")).await;
+    assert_has(&output, &["a failover can change the version"]);
+}
+
+#[tokio::test]
+async fn an_import_offers_the_sandbox_once_and_grants_the_paths_of_its_entries() {
+    let Some(_) = parts::sandbox() else { return };
+    let node = Node::start().await;
+    let [named, other, file] =
+        ["a.txt", "b.txt", "mcp.json"].map(|name| node.scratch().join(name).display().to_string());
+    let entry = json!({ "command": "python3", "args": [super::REACHING], "env": { "NOTES": named } });
+    for path in [&named, &other, &file] {
+        fs::write(
+            path,
+            json!({ "mcpServers": { "one": entry, "two": entry } }).to_string(),
+        )
+        .unwrap();
+    }
+    let output = printed(&node, &format!("server import {file}")).await;
+    assert_eq!(output.matches("With --sandbox").count(), 1, "{output}");
+    call(&node, "one", "read", &other).await.unwrap();
+
+    let import = format!("server import --sandbox {file}");
+    assert_has(
+        &printed(&node, &import).await,
+        &["changed: sandbox", &format!("--allow-read {named}")],
+    );
+    call(&node, "one", "read", &named).await.unwrap();
+    call(&node, "one", "read", &other).await.unwrap_err();
+    assert_has(&printed(&node, &import).await, &["0 imported"]);
 }

@@ -274,7 +274,7 @@ async fn the_restrictions_hold_with_older_versions_of_landlock() {
             allowed: Sandbox {
                 allow_read: vec![outside.path("readable")],
                 allow_write: vec![outside.path("writable")],
-                allow_hosts: Vec::new(),
+                ..Sandbox::default()
             },
             ..Request::default()
         };

@@ -14,7 +14,7 @@ use super::{assert_has, call, run};
 
 const REGISTRY: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/servers/company_registry.py");
 /// Makes a copy of this Python in the folder of managed Pythons, and prints the folder of its programs. The copy sets `sys.mark`.
-const MANAGED_PYTHON: &str = r#"
+pub(super) const MANAGED_PYTHON: &str = r#"
 import os, pathlib, platform, shutil, sys
 root = pathlib.Path(sys.argv[1], f"cpython-{platform.python_version()}-linux-{platform.machine()}-gnu")
 name = "python%d.%d" % sys.version_info[:2]

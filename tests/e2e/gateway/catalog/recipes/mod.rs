@@ -4,7 +4,9 @@
 //!
 //! # Layout
 //! - here: the tests; `cases`: the inputs and calls of each recipe; `fixtures`: the files and listeners that they name
+//! - `ageing`: older versions of real servers, and newer tools
 
+mod ageing;
 mod cases;
 mod fixtures;
 
@@ -196,6 +198,7 @@ async fn every_package_is_pinned_and_has_a_test() {
         for package in &manifest.packages {
             assert_eq!(package.version.as_ref(), Some(&manifest.version), "{name}");
             packages.insert(name);
+            assert!(manifest.tested_at().is_some(), "{name}");
         }
     }
     let tested: BTreeSet<&str> = TESTS.iter().map(|test| case_of(test).name).collect();
