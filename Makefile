@@ -73,7 +73,7 @@ test-long: setup ## the long and exhaustive tests that make test leaves out; wee
 	TROUPE_BIN="$(DEBUG_BIN)" tests/in_memory tests/browser/run --long
 
 test-day: ## whole jobs of Claude Code, Codex and Gemini CLI through three nodes, compared with the same jobs done directly; weekly in CI
-	tests/setup npm pypi network nginx fastmcp claude agents
+	tests/setup npm pypi sandbox network nginx fastmcp claude agents
 	$(CARGO) build --workspace --bins --test day
 	TROUPE_BIN="$(DEBUG_BIN)" tests/in_memory $(CARGO) test --workspace --test day -- --ignored
 
