@@ -203,8 +203,7 @@ describe("catalogue", { skip: whyAbsent("sandbox") }, () => {
 
   test("the test of a new server proposes the path in its command", async () => {
     const page = await loggedIn(browser, node);
-    const file = join(node.folder, "prices.txt");
-    writeFileSync(file, "content");
+    const file = join(CACHE, "../../README.md");
     await visit(page, "/registry");
     await press(page, "Add server");
     await page.getByRole("textbox", { name: "Command" }).fill(`python3 ${join(SERVERS, "reaching.py")} ${file}`);

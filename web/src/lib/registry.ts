@@ -18,7 +18,7 @@ export const registry = {
   login: (name: string, options?: CallOptions) => get<ServerLoginState>(path`/servers/${name}/oauth`, undefined, options),
   logIn: (name: string) => post<ServerLoginStarted>(path`/servers/${name}/oauth/start`, { origin: here("/") }),
   /** Imports servers from the text of a file, whose format the node recognises. A dry run changes nothing. */
-  importFrom: (content: string, dry_run = false) => post<ImportReport>("/servers/import", { content, dry_run }),
+  importFrom: (content: string, sandbox: boolean, dry_run = false) => post<ImportReport>("/servers/import", { content, dry_run, ...(sandbox && { sandbox }) }),
   enable: (name: string) => patch<ServerDetail>(path`/servers/${name}`, { enabled: true }),
   setSecret: (name: string, value: string) => put<SecretInfo>(path`/secrets/${name}`, { value }),
   tools: async (name: string, options?: CallOptions) => itemsOf<Tool>(await get(path`/servers/${name}/tools`, undefined, options), "tools"),

@@ -1,5 +1,5 @@
 // The form of a process's sandbox and idle stop, and its permissions. Pure.
-import type { Sandbox, SandboxChange } from "./types";
+import type { InstalledPackage, Sandbox, SandboxChange } from "./types";
 
 export type Kind = "read" | "write" | "host";
 export type Permission = { kind: Kind; value: string };
@@ -39,4 +39,19 @@ export function allowing({ kind, value }: Permission): SandboxChange {
 export function advisedPermission(text: string): Permission | null {
   const found = /; to allow it, set --allow-(read|write|host) (.+)$/.exec(text);
   return found?.[2] ? { kind: found[1] as Kind, value: found[2] } : null;
+}
+
+export function packageInWords({ name, version, libraries_as_of, date_source, newer_version }: InstalledPackage): string {
+  const date = libraries_as_of?.slice(0, 10);
+  const libraries = {
+    unknown: "libraries of an unknown date",
+    given: `libraries as of ${date}`,
+    minimum_age: `libraries as of ${date}`,
+    named_version: `libraries as of its release on ${date}`,
+    fallback: `libraries as of its release on ${date}, because it crashed with newer ones`,
+    tool_settings: "libraries as of the date in the settings of npm or uv",
+    no_dates: "the newest libraries, because the registry gives no release dates",
+  }[date_source];
+  const passedOver = newer_version ? ` Version ${newer_version} is newer, and was passed over.` : "";
+  return `${version ? `${name} ${version}` : "A package from a URL"}, with ${libraries}.${passedOver}`;
 }

@@ -73,6 +73,7 @@ export type { HealthHistory } from "./wire/HealthHistory";
 export type { HistogramBar } from "./wire/HistogramBar";
 export type { ImportReport } from "./wire/ImportReport";
 export type { Install } from "./wire/Install";
+export type { InstalledPackage } from "./wire/InstalledPackage";
 export type { InstallRequest } from "./wire/InstallRequest";
 export type { Invitation } from "./wire/Invitation";
 export type { KeyInfo } from "./wire/KeyInfo";

@@ -25,4 +25,8 @@ replace?: Array<string>,
 /**
  * Absolute path of the project's folder on the node's machine, to which relative paths in the file refer.
  */
-folder?: string, };
+folder?: string, 
+/**
+ * Run the commands in the sandbox, where they can read the paths and reach the URLs in their entries.
+ */
+sandbox?: boolean, };

@@ -137,6 +137,11 @@ ca_certificate?: string,
  */
 sandbox?: SandboxChange, 
 /**
+ * Time as of which the libraries of a sandboxed package are resolved, such as `"2026-12-01T00:00:00Z"`. Default: the
+ * installation chooses it.
+ */
+libraries_as_of?: string, 
+/**
  * Time without calls after which a command stops, in milliseconds. Default: the process keeps running.
  */
 idle_stop_ms?: number, 

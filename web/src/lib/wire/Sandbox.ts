@@ -16,4 +16,8 @@ allow_write: Array<string>,
  * Hosts to which the server can connect, as `HOST` (ports 80 and 443) or `HOST:PORT`. `*.example.com` stands for
  * the hosts in a domain, and `*` for all public hosts.
  */
-allow_hosts: Array<string>, };
+allow_hosts: Array<string>, 
+/**
+ * Names of the server's variables that the install scripts of its packages get, too.
+ */
+install_env?: Array<string>, };

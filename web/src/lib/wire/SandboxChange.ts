@@ -21,6 +21,10 @@ allow_write?: Array<string>,
  */
 allow_hosts?: Array<string>, 
 /**
- * Paths and hosts to remove, before the others are added.
+ * Names of the server's variables to give to the install scripts of its packages.
+ */
+install_env?: Array<string>, 
+/**
+ * Paths, hosts and names of variables to remove, before the others are added.
  */
 disallow?: Array<string>, };

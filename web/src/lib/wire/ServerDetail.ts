@@ -3,9 +3,11 @@ import type { Era } from "./Era";
 import type { HealthHistory } from "./HealthHistory";
 import type { HealthReport } from "./HealthReport";
 import type { HealthStatus } from "./HealthStatus";
+import type { InstalledPackage } from "./InstalledPackage";
 import type { OfficialMeta } from "./OfficialMeta";
 import type { Operation } from "./Operation";
 import type { Restriction } from "./Restriction";
+import type { Sandbox } from "./Sandbox";
 import type { SandboxRefusal } from "./SandboxRefusal";
 import type { ServerJson } from "./ServerJson";
 import type { ServerPlacement } from "./ServerPlacement";
@@ -31,6 +33,18 @@ restrictions?: Array<Restriction>,
  * The latest paths and hosts that the sandbox has refused and still does not allow. Only administrators see them.
  */
 refusals?: Array<SandboxRefusal>, 
+/**
+ * The package of a sandboxed server, once the server has answered. Only administrators see it.
+ */
+package?: InstalledPackage, 
+/**
+ * Whether the command names a package without a version, and no sandbox locks it. A failover can then change its version.
+ */
+is_unpinned?: boolean, 
+/**
+ * In the response to a registration or installation: permissions for its paths and URLs that the sandbox lacks.
+ */
+proposed_permissions?: Sandbox, 
 /**
  * Nodes of a server that is a process; absent until it has one. Only operators and administrators see them.
  */

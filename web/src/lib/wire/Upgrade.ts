@@ -15,6 +15,18 @@ version?: string,
  */
 undo?: boolean, 
 /**
+ * Bring back the home folders from before the upgrade that is being undone, or that was undone last.
+ */
+restore_files?: boolean, 
+/**
+ * Keep the command of a sandboxed package, and resolve its libraries anew. The server need not be from a catalogue.
+ */
+libraries?: boolean, 
+/**
+ * Time as of which `libraries` resolves them. Default: `upstream.library_age_days_min` ago.
+ */
+libraries_as_of?: string, 
+/**
  * Values of inputs to set. Other inputs keep their values.
  */
 values?: { [key in string]: ClearText }, 

@@ -2,7 +2,7 @@
   // Tests another version of an installed server, shows the changes, and switches to it.
   import { catalogs, entered } from "$lib/catalog";
   import { Resource } from "$lib/resource.svelte";
-  import { advisedPermission, allowing, PERMISSION_TEXTS } from "$lib/sandbox";
+  import { advisedPermission, allowing, packageInWords, PERMISSION_TEXTS } from "$lib/sandbox";
   import { toasts } from "$lib/toasts.svelte";
   import type { Difference, SandboxChange, SetupInput, UpgradeReport } from "$lib/types";
   import Dialog from "../../components/Dialog.svelte";
@@ -18,6 +18,7 @@
   let inputs = $state.raw<SetupInput[]>([]);
   let values = $state<Record<string, string>>({});
   let sandbox = $state.raw<SandboxChange | undefined>();
+  let restoresFiles = $state(false);
 
   const isTested = $derived(report.data?.missing.length === 0 && !report.error);
   const advised = $derived(report.error && advisedPermission(report.error.message));
@@ -26,7 +27,7 @@
 
   async function send(dry_run: boolean) {
     const version = undo ? undefined : report.data?.to;
-    await report.load(() => catalogs.upgrade(name, { undo, version, values: entered(values), sandbox, dry_run }));
+    await report.load(() => catalogs.upgrade(name, { undo, version, values: entered(values), sandbox, dry_run, ...(restoresFiles && { restore_files: true }) }));
     if (report.data?.missing.length) inputs = report.data.missing;
     if (dry_run || report.error) return;
     toasts.ok(`${name} has version ${report.data?.to}`);
@@ -62,7 +63,11 @@
           </div>
         {/each}
       </dl>
+      {#if report.data.package}<p class="break-words">{packageInWords(report.data.package)}</p>{/if}
       {#each notes as note (note)}<p class="text-warn break-words">{note}</p>{/each}
+    {/if}
+    {#if undo}
+      <label class="flex items-center gap-2"><input type="checkbox" disabled={report.loading} bind:checked={restoresFiles} onchange={() => send(true)} />Bring back the home folder from before the upgrade. The newer files are kept for seven days.</label>
     {/if}
     <InputFields {inputs} bind:values />
     {#if report.error}<Problem error={report.error} />{/if}

@@ -9,7 +9,7 @@
   import { type Pair, recordOf } from "$lib/import/pairs";
   import { placementChange, placementFormOf } from "$lib/placement/form";
   import { registry } from "$lib/registry";
-  import { processChange, processFormOf } from "$lib/sandbox";
+  import { type Permission, PERMISSION_TEXTS, permissionsOf, processChange, processFormOf } from "$lib/sandbox";
   import { toasts } from "$lib/toasts.svelte";
   import type { Accounts, ImportReport, NewServer, TestReport } from "$lib/types";
   import Dialog from "../../components/Dialog.svelte";
@@ -97,7 +97,7 @@
     const tested = revision;
     try {
       if (way === "file") {
-        const found = await registry.importFrom(content, true);
+        const found = await registry.importFrom(content, process.isSandboxed, true);
         if (tested === revision) preview = found;
       } else {
         const found = await registry.test(entry());
@@ -108,6 +108,11 @@
     } finally {
       testing = false;
     }
+  }
+
+  function allow(permissions: Permission[]) {
+    for (const { kind, value } of permissions) process.permissions[kind] = `${process.permissions[kind]}\n${value}`.trim();
+    void test();
   }
 
   async function save(event: SubmitEvent) {
@@ -133,7 +138,7 @@
 
   async function importAll() {
     preview = null;
-    imported = await registry.importFrom(content);
+    imported = await registry.importFrom(content, process.isSandboxed);
     onadded();
   }
 
@@ -238,10 +243,22 @@
         <input class="mt-1 text-xs" type="file" accept=".json,.jsonc,.toml,.yaml,.yml" aria-label="Configuration file" onchange={readFile} />
         <p id="{id}-content-hint" class="hint">A JSON, TOML or YAML file from Claude, Cursor, VS Code, Codex or another client. Commands run on the nodes of this cluster.</p>
       </div>
+      <div>
+        <label class="flex items-center gap-2 text-sm font-medium"><input type="checkbox" aria-describedby="{id}-sandbox-hint" bind:checked={process.isSandboxed} />Run in a sandbox</label>
+        <p id="{id}-sandbox-hint" class="hint">{process.isSandboxed ? "Each command can read only the paths and reach only the URLs in its entry. Its versions are locked." : "The commands can use everything that the node can, including the data folder with all secrets."}</p>
+      </div>
     {/if}
 
     {#if error}<Problem {error} />{/if}
     {#if report}<TestResult {report} />{/if}
+    {#if report?.proposed_permissions}
+      {@const proposed = permissionsOf(report.proposed_permissions)}
+      <div class="space-y-2 text-sm">
+        <p>The sandbox does not allow these paths and URLs of the command:</p>
+        <ul>{#each proposed as { kind, value } (`${kind} ${value}`)}<li class="break-words">{PERMISSION_TEXTS[kind]} <code class="font-mono text-xs">{value}</code></li>{/each}</ul>
+        <button type="button" class="btn" onclick={() => allow(proposed)}>Allow and test again</button>
+      </div>
+    {/if}
     {#if preview}<ImportResult report={preview} isPreview />{/if}
   </form>
   {#if imported}<ImportResult report={imported} {onadded} />{/if}

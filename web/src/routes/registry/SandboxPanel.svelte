@@ -1,5 +1,5 @@
 <script lang="ts">
-  import { PERMISSION_TEXTS, permissionsOf } from "$lib/sandbox";
+  import { packageInWords, PERMISSION_TEXTS, permissionsOf } from "$lib/sandbox";
   import type { ServerDetail } from "$lib/types";
 
   let { server }: { server: ServerDetail } = $props();
@@ -9,6 +9,7 @@
   <div class="panel-head"><h2>Sandbox</h2></div>
   <div class="space-y-3 p-4 text-sm">
     {#if server.operation.sandbox}
+      {#if server.package}<p class="break-words">{packageInWords(server.package)}</p>{/if}
       <ul aria-label="Permissions">
         {#each permissionsOf(server.operation.sandbox) as { kind, value } (`${kind} ${value}`)}
           <li class="break-words">{PERMISSION_TEXTS[kind]} <code class="font-mono text-xs">{value}</code></li>
@@ -25,6 +26,7 @@
       </ul>
     {:else}
       <p class="text-muted">Off. The server can read the node's data folder with all secrets. To turn the sandbox on, edit the server.</p>
+      {#if server.is_unpinned}<p class="text-warn">The command names no version of its package, so a failover can change the version.</p>{/if}
     {/if}
   </div>
 </section>

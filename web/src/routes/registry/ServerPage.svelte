@@ -110,7 +110,7 @@
         {#if session.readsRecords}<a class="btn btn-small h-8" href="#{callsAddress({ server: name })}">Call records</a>{/if}
         {#if mayManage}
           <button type="button" class="btn btn-small h-8" onclick={() => (switching = { name, enabled: !server.data?.enabled })}>{server.data.enabled ? "Disable" : "Enable"}</button>
-          {#if mayEdit && server.data.operation.origin?.previous}<button type="button" class="btn btn-small h-8" onclick={() => (undoing = true)}>Undo upgrade</button>{/if}
+          {#if mayEdit && (server.data.operation.origin?.previous || server.data.operation.last_upgrade)}<button type="button" class="btn btn-small h-8" onclick={() => (undoing = true)}>Undo upgrade</button>{/if}
           <button type="button" class="btn btn-small h-8" onclick={() => (editing = true)}>Edit</button>
           {#if mayEdit}<button type="button" class="btn btn-small btn-danger h-8" onclick={() => (removing = true)}>Remove</button>{/if}
         {/if}
