@@ -3,7 +3,7 @@
 use std::fs;
 
 use serde_json::json;
-use troupe_tests::cluster::servers::{first_answer, try_call};
+use troupe_tests::cluster::servers::first_answer;
 use troupe_tests::{Cluster, ClusterOptions, parts};
 
 #[tokio::test]
@@ -16,7 +16,8 @@ async fn a_configuration_of_claude_desktop_works_in_the_sandbox() {
         .start(3)
         .await;
     let node = &cluster.nodes[0];
-    let folder = node.scratch().join("My Documents");
+    let files = tempfile::tempdir_in("/tmp").unwrap();
+    let folder = files.path().join("My Documents");
     fs::create_dir(&folder).unwrap();
     fs::write(folder.join("hours.txt"), "Open on Mondays.").unwrap();
     let configuration = json!({ "mcpServers": {
@@ -50,9 +51,13 @@ async fn a_configuration_of_claude_desktop_works_in_the_sandbox() {
         .await;
     assert!(text.to_string().contains("Open on Mondays."), "{text}");
     let note = json!({ "path": folder.join("note.txt"), "content": "new" });
-    let refused = try_call(&node.api, "filesystem", "write_file", &note)
+    let route = "/api/v1/servers/filesystem/tools/write_file/call";
+    let refused = node
+        .api
+        .post(route, &json!({ "arguments": note }))
         .await
-        .unwrap_err();
+        .ok()
+        .to_string();
     assert!(
         refused.contains("server set filesystem --allow-write"),
         "{refused}"

@@ -12,7 +12,7 @@ use troupe_protocol::cluster::ClusterFormat;
 use troupe_protocol::mcp::ToolDescriptor;
 use troupe_protocol::server::catalog::{CatalogEntryQuery, Difference, Origin, Upgrade, UpgradeReport};
 use troupe_protocol::server::{
-    Audience, LastUpgrade, Libraries, OfficialStatus, Operation, ServerEntry, ServerName,
+    Audience, DateSource, LastUpgrade, Libraries, OfficialStatus, Operation, ServerEntry, ServerName,
 };
 use troupe_protocol::time::Timestamp;
 use troupe_registry::install::Replacement;
@@ -26,6 +26,8 @@ use crate::switch::Switch;
 use crate::{CatalogError, Catalogs, now};
 
 const LIST_WITHIN: Duration = Duration::from_secs(30);
+/// The end of today, in any time zone, is no mistake.
+const DATE_AHEAD_MAX: Duration = Duration::from_hours(48);
 
 impl Catalogs {
     /// Changes the version or the libraries of a server. The installed ones run until the new ones have passed their test.
@@ -72,6 +74,10 @@ impl Catalogs {
                 restores,
             };
             report.notes.extend(switch.run_to_end(installation, claim).await?);
+        } else if let Some(at) = restores {
+            report.notes.push(format!(
+                "the home folder would be replaced by that of {at}; the newer files would be kept for seven days"
+            ));
         }
         upgrader.compare_libraries(&operation, &mut report).await;
         Ok(report)
@@ -102,6 +108,14 @@ impl Upgrader<'_> {
             return Err(CatalogError::Invalid(
                 "`libraries_as_of` requires `libraries`".to_owned(),
             ));
+        }
+        if let Some(date) = request.libraries_as_of
+            && date > now().plus(DATE_AHEAD_MAX)
+        {
+            return Err(CatalogError::Invalid(format!(
+                "the date {} is in the future; for the newest libraries, use --as-of now",
+                date.day()
+            )));
         }
         let has_previous_version = operation
             .origin
@@ -272,7 +286,13 @@ impl Upgrader<'_> {
                     self.invalid("can get its earlier files only with its earlier version; add --undo")
                 );
             }
-            last => last.and_then(|last| last.undoes),
+            Some(last) => last.undoes,
+            None => {
+                return Err(self.invalid(
+                    "has had no upgrade since its package was last set. The files from before earlier upgrades stay for seven days in \
+                     servers/.upgrades in the data folder",
+                ));
+            }
         };
         if !at.is_some_and(|at| self.has_snapshot(at)) {
             return Err(self.invalid(
@@ -353,6 +373,8 @@ impl Upgrader<'_> {
             "keeps its version, but without the sandbox the test may have changed its files"
         } else if can_restore {
             "is unchanged. If the earlier version cannot read the present files, add --restore-files"
+        } else if self.request.libraries {
+            "is unchanged. To try older libraries, give an earlier date to --as-of"
         } else {
             "is unchanged"
         };
@@ -378,6 +400,12 @@ impl Upgrader<'_> {
             report.to = version(&new);
         }
         let Some(new) = new else { return };
+        if self.request.libraries_as_of.is_some() && new.package.date_source != DateSource::Given {
+            report.notes.push(format!(
+                "the given date does not apply to {}",
+                new.package.summary()
+            ));
+        }
         if let Some(old) = &self.installed {
             let mut difference = Difference::of(old.all.clone(), new.all.clone());
             for name in &mut difference.changed {

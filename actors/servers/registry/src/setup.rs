@@ -263,6 +263,8 @@ impl RegistryDraft {
             placement::follow_transport(operation, Some(former));
             if let Some(entry) = known.entry() {
                 self.dates.keep_lock(operation, &entry);
+                self.notes
+                    .extend(library_dates::note_on_change(operation, &entry));
             }
             // A server of release 0.3 stays as it is, with its files of that time and with a new export.
             if former.sharing_chosen.is_none() && operation.sharing == former.sharing {
@@ -293,6 +295,11 @@ impl RegistryDraft {
             {
                 new.operation.origin = Some(stored.clone());
             }
+        }
+        if wanted.libraries_as_of > Some(now()) {
+            self.notes.push(format!(
+                "{name}: libraries_as_of is in the future, so an installation gets the newest libraries"
+            ));
         }
         new.operation.enabled = self.enabled_after(name, wanted.enabled, new.operation.enabled);
         let mut missing = Vec::new();

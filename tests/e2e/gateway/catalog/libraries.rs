@@ -29,10 +29,10 @@ async fn add(node: &Node, line: &str) -> String {
     printed(node, &format!("server add --sandbox --require-online {line}")).await
 }
 
-async fn apply(node: &Node, text: &str) {
+async fn apply(node: &Node, option: &str, text: &str) -> String {
     let file = node.scratch().join("setup.toml");
     fs::write(&file, text).unwrap();
-    printed(node, &format!("apply {}", file.display())).await;
+    printed(node, format!("apply {} {option}", file.display()).trim()).await
 }
 
 #[tokio::test]
@@ -60,11 +60,20 @@ async fn a_library_breaks_is_mended_and_gets_a_fix() {
     registries.release("library", "2.0.2", 1, "").await;
     assert_has(&printed(&node, renew).await, &["library from 1.0.0 to 2.0.1"]);
     assert_eq!(versions(&node).await, "notes 1.0.0, library 2.0.1");
+    let exported = run(&node, "export").await.ok();
+    assert_has(
+        &run(&node, &format!("{renew} --as-of 2999-01-01")).await.failed(),
+        &["in the future"],
+    );
     printed(&node, &format!("{renew} --as-of now")).await;
     assert_eq!(versions(&node).await, "notes 1.0.0, library 2.0.2");
     assert_has(
         &printed(&node, &format!("{renew} --dry-run")).await,
         &["libraries: 0 changed"],
+    );
+    assert_has(
+        &apply(&node, "--dry-run", &exported).await,
+        &["without the test and the undo"],
     );
     printed(&node, "catalog upgrade notes --undo").await;
     assert_eq!(versions(&node).await, "notes 1.0.0, library 2.0.1");
@@ -84,7 +93,7 @@ async fn an_export_gives_another_cluster_the_same_versions_and_changes_nothing_a
     );
     let exported = run(&node, "export").await.ok();
     assert_has(&exported, &["libraries_as_of = "]);
-    apply(&node, &exported).await;
+    apply(&node, "", &exported).await;
     assert_eq!(node.api.get("/api/v1/servers/notes").await.ok()["revision"], 1);
 
     let other = registries
@@ -92,7 +101,7 @@ async fn an_export_gives_another_cluster_the_same_versions_and_changes_nothing_a
         .environment("TROUPE_UPSTREAM_LIBRARY_AGE_DAYS_MIN", "0")
         .start()
         .await;
-    apply(&other, &exported).await;
+    apply(&other, "", &exported).await;
     other.wait_online("notes").await;
     assert_eq!(versions(&other).await, "notes 1.0.0, library 1.0.0");
     assert_eq!(run(&other, "export").await.ok(), exported);

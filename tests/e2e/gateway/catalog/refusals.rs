@@ -109,7 +109,8 @@ async fn a_hidden_path_is_recorded_although_the_call_succeeds() {
 async fn adding_a_server_only_proposes_permissions() {
     let Some(_) = parts::sandbox() else { return };
     let node = Node::start().await;
-    let folder = node.scratch().display().to_string();
+    let files = tempfile::tempdir_in("/tmp").unwrap();
+    let folder = files.path().display();
     let values =
         format!("--env DATABASE=postgres://app:password-5f1c@127.0.0.1/shop -- npx -y absent {folder}");
     let output = printed(&node, &format!("server add own --sandbox --disabled {values}")).await;
@@ -129,8 +130,10 @@ async fn adding_a_server_only_proposes_permissions() {
 async fn an_import_offers_the_sandbox_once_and_grants_the_paths_of_its_entries() {
     let Some(_) = parts::sandbox() else { return };
     let node = Node::start().await;
+    // Troupe proposes no path in /dev, where the tests have their temporary folders.
+    let files = tempfile::tempdir_in("/tmp").unwrap();
     let [named, other, file] =
-        ["a.txt", "b.txt", "mcp.json"].map(|name| node.scratch().join(name).display().to_string());
+        ["a.txt", "b.txt", "mcp.json"].map(|name| files.path().join(name).display().to_string());
     let entry = json!({ "command": "python3", "args": [super::REACHING], "env": { "NOTES": named } });
     for path in [&named, &other, &file] {
         fs::write(

@@ -142,6 +142,10 @@ async fn an_undo_at_any_node_brings_back_the_earlier_files_and_keeps_the_newer_o
     printed(node, &format!("server move notes node-{}", 1 - home)).await;
     assert_has(&run(node, undo).await.failed(), &["move the server there"]);
     printed(node, &format!("server move notes node-{home}")).await;
+    assert_has(
+        &printed(node, &format!("{undo} --dry-run")).await,
+        &["would be replaced"],
+    );
     let undone = printed(node, undo).await;
     assert_eq!(versions(node).await, FIRST);
     assert!(has(node, "~/old").await && !has(node, "~/new").await);

@@ -71,7 +71,7 @@ pub struct UpgradeArgs {
     /// The new version starts with the server's secrets, unless it names another package or host, or has no sandbox.
     #[arg(long)]
     dry_run: bool,
-    /// Return to the version, libraries, values, arguments and permissions from before the last upgrade.
+    /// Take back the last upgrade: its libraries and, unless it was made with --libraries, the version, values, arguments and permissions.
     #[arg(long, conflicts_with = "version")]
     undo: bool,
     /// With or after --undo: bring back the home folders from before the upgrade. The newer files are kept for seven days.

@@ -281,6 +281,9 @@ pub fn changes(report: &UpgradeReport) -> String {
         for change in libraries.changed.iter().take(LINES_MAX) {
             let _ = writeln!(text, "changed  library {}", escaped(change));
         }
+        if libraries.changed.len() > LINES_MAX {
+            text.push_str("changed  more libraries, which --json lists\n");
+        }
         let [changed, added, removed] =
             [&libraries.changed, &libraries.added, &libraries.removed].map(Vec::len);
         let _ = writeln!(

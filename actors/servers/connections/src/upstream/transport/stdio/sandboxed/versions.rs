@@ -31,8 +31,12 @@ pub(super) fn by_name(tool: Tool, lock: &str) -> BTreeMap<String, Vec<String>> {
             && let Some(version) = package["version"].as_str()
         {
             let known = versions.entry(name.to_owned()).or_default();
-            let position = if above.is_empty() { 0 } else { known.len() };
-            known.insert(position, version.to_owned());
+            if above.is_empty() {
+                known.retain(|other| other != version);
+                known.insert(0, version.to_owned());
+            } else if !known.iter().any(|other| other == version) {
+                known.push(version.to_owned());
+            }
         }
     }
     versions
