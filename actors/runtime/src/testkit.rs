@@ -84,6 +84,16 @@ pub async fn start(system: &System, children: Vec<ChildSpec>) -> Result<Root, Ac
         .await
 }
 
+/// As [`start`], and waits until all actors have started.
+///
+/// # Errors
+/// When they do not start in time.
+pub async fn start_and_wait(system: &System, children: Vec<ChildSpec>) -> Result<Root, ActorError> {
+    let root = start(system, children).await?;
+    eventually(PATIENCE, || system.directory().all_started()).await?;
+    Ok(root)
+}
+
 /// How long tests wait for what must happen. Patience costs nothing where it does happen, and a machine that is busy
 /// with other things, or slow, must not be taken for a defect: what is to happen *soon* is measured by benchmarks.
 pub const PATIENCE: Duration = Duration::from_secs(60);

@@ -91,7 +91,9 @@ async fn bed_on(
     let (documents, child) =
         DocumentsHandle::build(&system, ActorPath::new("node/documents"), services).unwrap();
     let sweeper = blobs.child(&system, ActorPath::new("node/blobs"));
-    let root = testkit::start(&system, vec![child, sweeper]).await.unwrap();
+    let root = testkit::start_and_wait(&system, vec![child, sweeper])
+        .await
+        .unwrap();
     Bed { documents, root }
 }
 

@@ -136,7 +136,7 @@ mod tests {
         let frames = Frames::open(&store, &blobs).unwrap();
         let system = System::new(SystemConfig::default());
         let sweeper = blobs.child(&system, ActorPath::new("node/blobs"));
-        let _root = testkit::start(&system, vec![sweeper]).await.unwrap();
+        let _root = testkit::start_and_wait(&system, vec![sweeper]).await.unwrap();
         let picture = Picture {
             bytes: Bytes::from_static(b"screen"),
             media_type: "image/png",

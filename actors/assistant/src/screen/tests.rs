@@ -146,7 +146,9 @@ async fn bed(sources: Vec<Arc<dyn Source>>, domains: &[&str]) -> Bed {
     let (spec, glazyr) = child(&system, ActorPath::new("node/glazyr"), services).unwrap();
     Bed {
         glazyr,
-        _root: testkit::start(&system, vec![spec, sweeper]).await.unwrap(),
+        _root: testkit::start_and_wait(&system, vec![spec, sweeper])
+            .await
+            .unwrap(),
         _folder: folder,
     }
 }
