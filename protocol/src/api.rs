@@ -4,6 +4,7 @@
 //! JSON is snake_case. Lists are a [`Page`]. Errors are [`crate::error`]'s problem document.
 
 mod conversation;
+mod warning;
 
 use serde::{Deserialize, Serialize};
 use utoipa::{IntoParams, ToSchema};
@@ -20,6 +21,7 @@ pub use conversation::{
     ApprovalDecision, AskRequest, ConversationPatch, FormReply, NewConversation, OwnInstructions,
     SayAccepted, SayRequest,
 };
+pub use warning::{Remedy, RemedyAction, Severity, Warning, WarningScope};
 
 /// Default number of items per page.
 pub const PAGE_ITEMS_DEFAULT: u32 = 50;
@@ -283,55 +285,6 @@ pub struct ActorCounts {
     pub restarts: u32,
     /// Number of messages that are waiting in all mailboxes.
     pub messages_waiting: u32,
-}
-
-/// A warning for operators.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
-pub struct Warning {
-    /// Type of the warning, such as `mailbox_growing`.
-    pub code: String,
-    /// Severity of the warning.
-    pub severity: Severity,
-    /// Text for operators.
-    pub text: String,
-    /// Actor or server that causes the warning; empty for the node.
-    pub subject: String,
-}
-
-impl Warning {
-    /// The code for a server or tool whose calls fail.
-    pub const CALLS_FAILING: &'static str = "calls_failing";
-    /// The code for a tool that takes unusually long.
-    pub const CALLS_SLOW: &'static str = "calls_slow";
-    /// The code for clients whose requests are refused for one cause.
-    pub const CALLERS_REFUSED: &'static str = "callers_refused";
-    /// The code for clients whose requests Troupe itself fails to serve, for one cause.
-    pub const CALLS_DROPPED: &'static str = "calls_dropped";
-    /// The code for a data folder with little free space.
-    pub const DISK_ALMOST_FULL: &'static str = "disk_almost_full";
-    /// The code for a node that is too far away for the timings of the cluster.
-    pub const DISTANT_NODE: &'static str = "distant_node";
-    /// The code for a node whose timings differ, so that it cannot be linked.
-    pub const TIMINGS_DIFFER: &'static str = "timings_differ";
-    /// The code for a limit of `[capacity]` that is almost reached.
-    pub const CAPACITY_ALMOST_USED: &'static str = "capacity_almost_used";
-}
-
-/// Severity of a warning.
-#[derive(
-    Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, ToSchema, strum::Display,
-)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
-#[serde(rename_all = "snake_case")]
-#[strum(serialize_all = "snake_case")]
-pub enum Severity {
-    /// For information only.
-    Info,
-    /// Needs attention soon.
-    Warning,
-    /// Needs attention immediately.
-    Error,
 }
 
 /// A tool of an available server.

@@ -47,8 +47,8 @@ pub enum CallRecordOutcome {
     /// The caller cancelled the call or disconnected. If the record has an error code, the caller lost access during
     /// the call.
     Cancelled,
-    /// No response arrived: the server failed, was unreachable or took too long. With the code T3021, the node that
-    /// received the call failed, and the outcome is unknown.
+    /// No MCP response arrived: the server failed, was unreachable, took too long or returned an HTTP error. With the code
+    /// T3021, the node that received the call failed, and the outcome is unknown.
     Lost,
 }
 
@@ -115,7 +115,7 @@ pub struct CallRecord {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[cfg_attr(test, ts(as = "Option<Vec<String>>", optional))]
     pub guards: Vec<String>,
-    /// Start of the server's error message, with sensitive data and the call's arguments masked.
+    /// Start of the server's error message or of the reason for a lost call, with sensitive data and the call's arguments masked.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[cfg_attr(test, ts(optional))]
     pub error: Option<String>,
@@ -127,6 +127,10 @@ pub struct CallRecord {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[cfg_attr(test, ts(optional))]
     pub decided_by: Option<Decider>,
+    /// HTTP status with which the server rejected the call.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(test, ts(optional))]
+    pub http_status: Option<u16>,
 }
 
 /// The kind of object that decided a call.

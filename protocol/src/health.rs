@@ -44,6 +44,16 @@ pub enum HealthStatus {
     Disabled,
 }
 
+impl HealthStatus {
+    /// Whether a server with this status is shown as "failing" instead. Offline and disabled say more than that its calls fail.
+    pub fn is_shown_as_failing(self, has_failing_calls: bool) -> bool {
+        has_failing_calls && !matches!(self, Self::Offline | Self::Disabled)
+    }
+}
+
+/// Failed health checks in a row after which a server is of no use.
+pub const FAILURES_TO_OFFLINE: u32 = 3;
+
 /// The health of a server.
 #[derive(Debug, Clone, PartialEq, Default, Serialize, Deserialize, ToSchema)]
 #[cfg_attr(test, derive(ts_rs::TS), ts(export))]
@@ -99,6 +109,20 @@ pub struct HealthReport {
     #[cfg_attr(test, ts(skip))]
     #[schema(ignore)]
     pub tool_names: std::sync::Arc<str>,
+    /// When this node saw the end of the last [outage](Self::has_outage).
+    #[serde(skip)]
+    #[cfg_attr(test, ts(skip))]
+    #[schema(ignore)]
+    pub outage_ended_at: Option<Timestamp>,
+}
+
+impl HealthReport {
+    /// Whether the server is offline, or is reached but rejects one health check after the other.
+    pub fn has_outage(&self) -> bool {
+        let keeps_rejecting =
+            self.status == HealthStatus::Degraded && self.failures_in_a_row >= FAILURES_TO_OFFLINE;
+        self.status == HealthStatus::Offline || keeps_rejecting
+    }
 }
 
 /// The health of a server in the last 24 hours.

@@ -170,6 +170,16 @@ pub fn mount_disk(folder: &Path, size_kib: u64) {
     );
 }
 
+/// Writes a file that takes all the room on a disk from [`mount_disk`].
+pub fn fill_disk(path: &Path) {
+    use std::io::Write;
+    let mut file = std::fs::File::create(path).expect("the filler");
+    for size in [1 << 20, 4096, 1] {
+        let piece = vec![0; size];
+        while file.write_all(&piece).is_ok() {}
+    }
+}
+
 fn octet(number: usize) -> u8 {
     u8::try_from(number).expect("at most 254 nodes")
 }

@@ -6,7 +6,7 @@ use std::time::Duration;
 use futures::future::join_all;
 use troupe_chat::ChatClient;
 use troupe_models::endpoint::usage::{EndpointTotals, Prices};
-use troupe_protocol::api::{Severity, Warning};
+use troupe_protocol::api::{Remedy, RemedyAction, Severity, Warning, WarningScope};
 use troupe_protocol::language_model::{LanguageModel, LanguageModelStatus, ModelPrices};
 
 use crate::record::LanguageModelRecord;
@@ -79,12 +79,15 @@ impl LanguageModelHandle {
                 (None, Some(advice)) => (Severity::Info, format!("{name}: {advice}")),
                 (None, None) => return None,
             };
-            Some(Warning {
-                code: "language_model".to_owned(),
-                severity,
-                text,
-                subject: String::new(),
-            })
+            Some(
+                Warning::new("language_model", WarningScope::Server, "Language model", text)
+                    .with_severity(severity)
+                    .with_remedy(Remedy::new(
+                        RemedyAction::OpenLanguageModels,
+                        "Check the model",
+                        "see `troupe llm list`",
+                    )),
+            )
         };
         let models = self.status().map(|status| status.models).unwrap_or_default();
         models.into_iter().filter_map(warning).collect()

@@ -1,6 +1,6 @@
 //! What a person should look at, worked out from the actors' reports. Pure.
 
-use troupe_protocol::api::{Severity, Warning};
+use troupe_protocol::api::{Remedy, RemedyAction, Severity, Warning, WarningScope};
 use troupe_protocol::observe::{ActorReport, ActorStatus};
 use troupe_protocol::routing::{ModelState, ModelStatus};
 use troupe_protocol::server::ServerName;
@@ -30,19 +30,35 @@ pub fn warnings(reports: &[ActorReport], model: &ModelStatus) -> Vec<Warning> {
 
 fn of_actor(report: &ActorReport) -> Vec<Warning> {
     let mut found = Vec::new();
-    let mut warn = |code: &str, severity, text: String| {
-        found.push(Warning {
-            code: code.to_owned(),
-            severity,
-            text,
-            subject: report.path.to_string(),
-        });
+    let mut warn = |code: &str, severity, state: &str, reason: String| {
+        let path = report.path.as_str();
+        let remedy = if report.status == ActorStatus::Suspended {
+            Remedy::new(
+                RemedyAction::ResumeActor,
+                "Resume",
+                format!("run `troupe actor resume {path}`"),
+            )
+        } else {
+            Remedy::new(
+                RemedyAction::OpenActor,
+                "Inspect actor",
+                format!("see `troupe actor show {path}`"),
+            )
+        };
+        let warning = Warning::new(code, WarningScope::Node, format!("{path} {state}"), reason);
+        found.push(
+            warning
+                .with_severity(severity)
+                .with_subject(path)
+                .with_remedy(remedy),
+        );
     };
     let bound = report.mailbox_messages_max;
     if bound > 0 && report.mailbox_depth >= bound.div_ceil(MAILBOX_SHARE).max(8) {
         warn(
             "mailbox_growing",
             Severity::Error,
+            "cannot keep up",
             format!(
                 "the mailbox of this actor is filling up: {} of {bound} messages",
                 report.mailbox_depth
@@ -57,6 +73,7 @@ fn of_actor(report: &ActorReport) -> Vec<Warning> {
         warn(
             "message_waiting",
             Severity::Warning,
+            "is behind",
             format!(
                 "the oldest message in the mailbox of this actor has waited for {} s",
                 waiting_ms / 1_000
@@ -69,6 +86,7 @@ fn of_actor(report: &ActorReport) -> Vec<Warning> {
         warn(
             "slow_handler",
             Severity::Warning,
+            "is blocked",
             format!(
                 "this actor has been handling the message {} for {} s",
                 current.message,
@@ -81,6 +99,7 @@ fn of_actor(report: &ActorReport) -> Vec<Warning> {
         warn(
             "restarting",
             Severity::Warning,
+            "keeps restarting",
             format!("restarts of this actor: {}; last error: {last}", report.restarts),
         );
     }
@@ -88,13 +107,15 @@ fn of_actor(report: &ActorReport) -> Vec<Warning> {
         warn(
             "suspended",
             Severity::Info,
-            "an operator suspended this actor; resume the actor with `troupe actor resume`".to_owned(),
+            "is suspended",
+            "an operator suspended this actor".to_owned(),
         );
     }
     if report.overloaded > 0 {
         warn(
             "overloaded",
             Severity::Warning,
+            "was overloaded",
             format!(
                 "messages that this actor rejected because its mailbox was full: {}",
                 report.overloaded
@@ -116,12 +137,19 @@ pub fn of_offline_servers(offline: &[ServerName]) -> Option<Warning> {
         1 => "1 server is".to_owned(),
         count => format!("{count} servers are"),
     };
-    Some(Warning {
-        code: "servers_offline".to_owned(),
-        severity: Severity::Warning,
-        text: format!("{subject} offline: {names}; `troupe server show NAME` gives the reason"),
-        subject: String::new(),
-    })
+    let warning = Warning::new(
+        Warning::SERVERS_OFFLINE,
+        WarningScope::Server,
+        format!("{subject} offline"),
+        names,
+    );
+    let remedy = Remedy::manual("Find the cause", "`troupe server show NAME` gives the reason");
+    Some(
+        warning
+            .with_title_in_text()
+            .with_severity(Severity::Error)
+            .with_remedy(remedy),
+    )
 }
 
 fn of_model(model: &ModelStatus) -> Option<Warning> {
@@ -130,12 +158,14 @@ fn of_model(model: &ModelStatus) -> Option<Warning> {
         ModelState::Failed => Severity::Warning,
         ModelState::Loading | ModelState::Ready => return None,
     };
-    Some(Warning {
-        code: "model_absent".to_owned(),
-        severity,
-        text: model.detail.clone(),
-        subject: String::new(),
-    })
+    let warning = Warning::new(
+        "model_absent",
+        WarningScope::Setup,
+        "No semantic search",
+        &model.detail,
+    );
+    let remedy = Remedy::new(RemedyAction::OpenNode, "Install model", "see `troupe model list`");
+    Some(warning.with_severity(severity).with_remedy(remedy))
 }
 
 #[cfg(test)]

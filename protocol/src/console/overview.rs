@@ -18,7 +18,7 @@ pub struct Overview {
     pub nodes: Vec<NodeOverview>,
     /// The enabled servers, by name.
     pub servers: Vec<ServerPlace>,
-    /// The warnings of all nodes, most severe first; at most 100.
+    /// The warnings of all nodes, most harmful first; at most 100.
     pub warnings: Vec<Attention>,
 }
 

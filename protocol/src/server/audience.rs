@@ -11,7 +11,7 @@ use super::operation::{OpenApiDocument, Transport};
 use crate::access::{Principal, Role, TemplatePart};
 
 /// Advice after a server has rejected the credentials.
-pub const SET_CREDENTIALS: &str = "set the credentials with --header \"Authorization: Bearer KEY\"";
+pub const SET_CREDENTIALS: &str = "replace the secret with the credentials, or add the header \"Authorization: Bearer KEY\" if there is none";
 /// Advice after a server has redirected a request.
 pub const SET_URL: &str = "set this URL with `troupe server set`";
 /// Advice that only administrators can follow, and its replacement for other users.

@@ -119,6 +119,10 @@ pub struct ServerDetail {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[cfg_attr(test, ts(optional))]
     pub sharing_note: Option<String>,
+    /// The same without the option.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(test, ts(optional))]
+    pub sharing_effect: Option<String>,
     /// In the response to a change: the number of personal accounts that were given for the former origin or program.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[cfg_attr(test, ts(optional))]

@@ -1,12 +1,11 @@
 //! What may befall a node's own machine: a disk that is slow, hangs or is full, a clock that jumps.
 
-use std::path::Path;
 use std::time::{Duration, Instant};
 
 use serde_json::{Value, json};
 use troupe_tests::cluster::{SETTLED_WITHIN, STALL_TOLERANCE};
 use troupe_tests::machine::Machines;
-use troupe_tests::network::{isolated, mount_disk};
+use troupe_tests::network::{fill_disk, isolated, mount_disk};
 use troupe_tests::report::percentile;
 use troupe_tests::scene::{Scene, Traffic};
 use troupe_tests::upstream::HttpUpstream;
@@ -202,7 +201,7 @@ fn full_disk_refuses_writes_and_serves_reads() {
         };
         write(&node, "before".to_owned()).await.ok();
         let filler = disk.join("filler");
-        fill(&filler);
+        fill_disk(&filler);
         // what is in hand may still find room; then it is refused
         let mut acknowledged = Vec::new();
         let refused = async {
@@ -240,16 +239,6 @@ fn full_disk_refuses_writes_and_serves_reads() {
     });
 }
 
-/// Takes all the room there is.
-fn fill(path: &Path) {
-    use std::io::Write;
-    let mut file = std::fs::File::create(path).expect("the filler");
-    for size in [1 << 20, 4096, 1] {
-        let piece = vec![0; size];
-        while file.write_all(&piece).is_ok() {}
-    }
-}
-
 #[test]
 #[ignore = "long: make faults"]
 fn follower_with_full_disk_does_not_affect_cluster() {
@@ -281,7 +270,7 @@ async fn one_disk_full(leads: bool) {
     assert_eq!(cluster.leader().await == full, leads);
     let others: Vec<usize> = (0..3).filter(|node| *node != full).collect();
     let filler = disk.join("filler");
-    fill(&filler);
+    fill_disk(&filler);
     for number in 0..200 {
         let name = format!("kept-{number}");
         cluster.wait_writable(others[number % 2], &name).await;

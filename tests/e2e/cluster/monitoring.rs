@@ -176,7 +176,7 @@ async fn all_nodes_warn_of_a_failing_tool_until_a_person_or_a_success_ends_that(
         node.call_tool("shop", "read", json!({})).await;
     };
 
-    for node in cluster.nodes.iter().cycle().take(5) {
+    for node in cluster.nodes.iter().cycle().take(20) {
         fail(node).await;
     }
     wait_event("Calls to shop/echo began to fail").await;
@@ -196,7 +196,7 @@ async fn all_nodes_warn_of_a_failing_tool_until_a_person_or_a_success_ends_that(
     delivered.lock().unwrap().clear();
 
     let leader = cluster.leader().await;
-    for _ in 0..5 {
+    for _ in 0..20 {
         fail(&cluster.nodes[leader]).await;
     }
     wait_event("Calls to shop/echo began to fail").await;

@@ -184,7 +184,34 @@ impl Day {
 
     pub async fn end(mut self) {
         tokio::join!(self.direct.finish(), self.through.finish());
+        self.expect_no_alarm().await;
         assert!(self.differences.is_empty(), "\n{}", self.differences.join("\n"));
+    }
+
+    /// The mistakes are counted, but nothing warns of them.
+    async fn expect_no_alarm(&self) {
+        for node in &self.cluster.nodes {
+            let status = node.cli(&["status"]).await.ok();
+            assert!(
+                status.starts_with("ok ") && status.lines().count() <= 10,
+                "{status}"
+            );
+            // The series on which the alerts about calls fire.
+            for code in ["calls_failing", "calls_slow", "callers_refused", "calls_dropped"] {
+                let series = format!("troupe_warnings{{code=\"{code}\"}}");
+                assert_eq!(node.metric(&series).await, Some(0.0), "{series}");
+            }
+        }
+        let sums = self.cluster.nodes[0]
+            .cli(&["call", "summary", "--by", "tool"])
+            .await
+            .ok();
+        let is_counted = |line: &str| {
+            line.split_whitespace()
+                .take(3)
+                .eq(["files__get_file_info", "5", "5"])
+        };
+        assert!(sums.lines().any(is_counted), "{sums}");
     }
 
     /// Replaces the prefixes that tools' names have through Troupe with those that they have directly.

@@ -4,6 +4,7 @@ use std::fs;
 
 use serde_json::{Value, json};
 use troupe_tests::cluster::SETTLED_WITHIN;
+use troupe_tests::cluster::servers::try_call;
 use troupe_tests::eventually;
 
 use crate::agent::{Agent, Client, text};
@@ -83,6 +84,30 @@ pub async fn work_with_files(day: &mut Day) {
         "exact match",
     )
     .await;
+}
+
+pub async fn look_for_missing_files(day: &mut Day) {
+    day.job("missing files");
+    for name in ["README", "README.md", "readme.txt", "docs", "NOTES.md"] {
+        let path = day.paths.work.join(name);
+        day.both("files", "get_file_info", json!({ "path": path }), "ENOENT")
+            .await;
+    }
+}
+
+/// A batch job is throttled, as its administrator intends.
+pub async fn meet_a_limit(day: &mut Day) {
+    let node = &day.cluster.nodes[0];
+    let key = node.cli(&["key", "add", "batch"]).await.ok();
+    let limit = json!({ "calls": 2, "per": "minute", "key": "batch" });
+    node.api.put("/api/v1/limits/batch", &limit).await.ok();
+    let batch = node.api.with_key(Some(key.trim()));
+    let mut refused = 0;
+    for _ in 0..25 {
+        let called = try_call(&batch, "files", "list_allowed_directories", &json!({})).await;
+        refused += usize::from(called.is_err_and(|error| error.contains("T4013")));
+    }
+    assert!(refused >= 20, "{refused}");
 }
 
 pub async fn keep_notes(day: &mut Day) {

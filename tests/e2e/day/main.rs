@@ -9,11 +9,13 @@
 //! - [`day`]: the cluster, one agent that uses it and one that does not, and their differences
 //! - [`jobs`]: what the agents do
 //! - [`failover`]: a node dies, with servers as their READMEs add them
+//! - [`faults`]: real faults, their warnings and their remedies
 //! - [`import`]: a client's configuration is imported into the sandbox
 
 mod agent;
 mod day;
 mod failover;
+mod faults;
 mod import;
 mod jobs;
 mod servers;
@@ -26,6 +28,8 @@ use day::Day;
 async fn short_day(day: &mut Day) {
     jobs::read_the_instructions(day).await;
     jobs::work_with_files(day).await;
+    jobs::look_for_missing_files(day).await;
+    jobs::meet_a_limit(day).await;
     jobs::keep_notes(day).await;
     jobs::look_things_up(day).await;
     jobs::fill_the_carts(day).await;

@@ -24,7 +24,9 @@ mod rules;
 #[cfg(test)]
 mod tests;
 
-pub use call::recorder::{CallEnd, CallOutcome, CallRecorder, CallSource, FinishedCall, RunningId};
+pub use call::recorder::{
+    CallCause, CallEnd, CallOutcome, CallRecorder, CallSource, FinishedCall, RunningId,
+};
 pub use call::{ApprovalNeeded, Approved, CallContext, params};
 pub use gate::interruptions::{InterruptedCalls, Interruptions};
 pub use gate::limit_check::{LimitCheck, LimitPermit, PendingLimit, RetryAfter};

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use serde_json::value::RawValue;
 use tokio::time::Instant;
 use troupe_connections::upstream::is_harmless;
+use troupe_policy::CallCause;
 use troupe_policy::CallContext;
 use troupe_protocol::access::Principal;
 use troupe_protocol::error::Code;
@@ -49,7 +50,9 @@ impl Gateway {
             call.began = Some(began);
             trace::entered(step, || {
                 upstreams.gate().meter().interruptions.note(node, Some(&server));
-                upstreams.gate().record_unsent(&call, Code::NodeUnreachable);
+                upstreams
+                    .gate()
+                    .record_unsent(&call, Code::NodeUnreachable, CallCause::default());
             });
         })
     }

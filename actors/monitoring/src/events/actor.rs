@@ -243,9 +243,10 @@ impl Events {
         if let Err(error) = history.store_troubles().await {
             tracing::debug!(%error, "cannot store the warnings about calls yet");
         }
-        let Ok(warnings) = history.warnings().await else {
+        let Ok(mut warnings) = history.warnings().await else {
             return Ok(());
         };
+        warnings.retain(|found| found.warning.severity > Severity::Info);
         let mut states = States::new();
         for found in &warnings {
             let server = if found.clients.is_empty() {

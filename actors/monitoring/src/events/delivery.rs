@@ -3,7 +3,7 @@
 use parking_lot::Mutex;
 use serde_json::json;
 use troupe_protocol::access::{AuditEvent, AuditId};
-use troupe_protocol::api::{Severity, Warning};
+use troupe_protocol::api::{Remedy, Warning, WarningScope};
 use troupe_protocol::time::Timestamp;
 use troupe_secrets::vault::VaultHandle;
 use troupe_store::{RecordBatch, WriteError};
@@ -61,15 +61,19 @@ impl EventsHandle {
                 && let Some(since) = self.behind_since(&delivery.key, WARNING_AFTER_MS)
             {
                 let failure = delivery.failure.lock().clone();
-                let reason = failure.as_deref().unwrap_or("the receiver is slow");
-                warnings.push(Warning {
-                    code: "audit_delivery_behind".to_owned(),
-                    severity: Severity::Warning,
-                    text: format!(
-                        "audit entries since {since} are not delivered yet ({reason}); check {setting}"
-                    ),
-                    subject: String::new(),
-                });
+                let failure = failure.as_deref().unwrap_or("the receiver is slow");
+                let minutes = (jiff::Timestamp::now().as_millisecond() - since.unix_ms()) / 60_000;
+                let reason =
+                    format!("the audit entries of the last {minutes} min are not delivered yet ({failure})");
+                warnings.push(
+                    Warning::new(
+                        "audit_delivery_behind",
+                        WarningScope::Server,
+                        "Audit delivery is behind",
+                        reason,
+                    )
+                    .with_remedy(Remedy::manual("Check the receiver", format!("check {setting}"))),
+                );
             }
         }
         warnings

@@ -169,7 +169,7 @@ pub fn of_calls(found: &Attention) -> Announcement {
             place_of(found)
         ),
         (Warning::CALLS_FAILING, None) => format!("Calls to {} began to fail.", place_of(found)),
-        _ => format!("{}.", found.warning.text),
+        _ => format!("{}: {}.", found.warning.title, found.warning.reason),
     };
     (found.warning.severity, text)
 }

@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 use troupe_outbound::http_client::in_words;
 use troupe_policy::guards::webhook_request;
 use troupe_protocol::access::SecretName;
-use troupe_protocol::api::{Severity, Warning};
+use troupe_protocol::api::{Remedy, Warning, WarningScope};
 use troupe_protocol::console::ClusterEvent;
 use troupe_protocol::retry::{Backoff, retry_after};
 use troupe_runtime::Deadline;
@@ -37,14 +37,20 @@ pub struct Webhook {
 impl EventsHandle {
     pub fn webhook_warning(&self) -> Option<Warning> {
         let reason = self.webhook_failure.lock().clone().filter(|_| self.leads())?;
-        Some(Warning {
-            code: "event_webhook_failed".to_owned(),
-            severity: Severity::Warning,
-            text: format!(
-                "the webhook did not take the last event ({reason}); check console.webhook_url and console.webhook_secret"
-            ),
-            subject: String::new(),
-        })
+        let reason = format!("the webhook did not take the last event ({reason})");
+        let remedy = Remedy::manual(
+            "Check the receiver",
+            "check console.webhook_url and console.webhook_secret",
+        );
+        Some(
+            Warning::new(
+                "event_webhook_failed",
+                WarningScope::Server,
+                "Events are not delivered",
+                reason,
+            )
+            .with_remedy(remedy),
+        )
     }
 
     pub(super) async fn send_to_webhook(self, vault: VaultHandle) {

@@ -5,12 +5,14 @@ use std::hash::BuildHasher;
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
-use troupe_policy::{CallEnd, FinishedCall, OTHER, early};
+use troupe_policy::{CallCause, CallEnd, FinishedCall, OTHER, early};
 use troupe_protocol::call_fault::{Fault, fault};
 use troupe_protocol::call_record::CallRecordOutcome;
 use troupe_protocol::error::Code;
 use troupe_protocol::id::NodeId;
 use troupe_protocol::mcp::method;
+
+use super::cause::{self, RowCause};
 
 pub const HOUR_S: i64 = 3_600;
 pub const KEPT_S: i64 = 7 * 24 * HOUR_S;
@@ -65,7 +67,7 @@ pub struct Series<Text = String> {
     pub tool: Text,
     pub client: Text,
     pub outcome: CallRecordOutcome,
-    /// The server's message, or Troupe's error code with its title.
+    /// See [`RowCause`].
     pub error: Text,
 }
 
@@ -90,12 +92,12 @@ impl<Text> Series<Text> {
 }
 
 impl Series {
-    /// Troupe's error code. A server's message is none, whatever it looks like.
+    pub fn cause(&self) -> RowCause<'_> {
+        RowCause::decode(self.outcome, &self.error)
+    }
+
     pub fn code(&self) -> Option<Code> {
-        if self.outcome == CallRecordOutcome::ToolError {
-            return None;
-        }
-        self.error.split_once(':')?.0.parse().ok()
+        self.cause().code()
     }
 
     /// `None` for results, and for normal steps of the protocol.
@@ -144,16 +146,16 @@ impl Counts {
             tool: tool.unwrap_or_default(),
             outcome: early::for_caller(call.outcome),
         };
-        self.add(&ending, call.error.as_deref(), call.duration);
+        self.add(&ending, &call.cause, call.duration);
     }
 
     pub fn count_ending(&mut self, ending: &CallEnd<'_>) {
-        self.add(ending, None, Duration::ZERO);
+        self.add(ending, &CallCause::default(), Duration::ZERO);
     }
 
-    fn add(&mut self, ending: &CallEnd<'_>, message: Option<&str>, duration: Duration) {
+    fn add(&mut self, ending: &CallEnd<'_>, cause: &CallCause, duration: Duration) {
         let (outcome, code) = ending.outcome.in_record();
-        let own_error = code.map(|code| format!("{code}: {}", code.entry().title));
+        let error = cause::encode(code, cause);
         // These say that a name may be made up.
         let (server, tool) = match code {
             Some(Code::ServerNotFound) => ("", ""),
@@ -165,7 +167,7 @@ impl Counts {
             tool: &tool[..tool.floor_char_boundary(NAME_BYTES_MAX)],
             client: ending.client,
             outcome,
-            error: own_error.as_deref().or(message).unwrap_or_default(),
+            error: error.as_str(),
         };
         let count = self.entry(series);
         count.durations.count(duration);
@@ -200,11 +202,7 @@ impl Counts {
         for detail in 0..*rows / ROWS_PER_DETAIL {
             match detail {
                 _ if self.by_hash.contains_key(&hash) => break,
-                // Troupe's codes are few, and decide whose fault a failure is.
-                0 if series.outcome == CallRecordOutcome::ToolError && !series.error.is_empty() => {
-                    series.error = OTHER
-                }
-                0 => {}
+                0 => series.error = cause::without_message(series.outcome, series.error),
                 1 => series.client = OTHER,
                 2 => series.tool = OTHER,
                 3 => {} // twice the room for servers
@@ -286,7 +284,11 @@ mod tests {
                 tool: "order",
                 outcome: CallOutcome::ServerError,
             };
-            counts.add(&ending, Some(&format!("T4001: {number}")), Duration::ZERO);
+            let cause = CallCause {
+                message: Some(format!("T4001: {number}")),
+                ..CallCause::default()
+            };
+            counts.add(&ending, &cause, Duration::ZERO);
         }
         // A cancellation has an outcome instead of a code.
         for entry in Code::TABLE

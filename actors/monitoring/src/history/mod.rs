@@ -10,15 +10,19 @@
 //! # Layout
 //! - here: the actor and its handle
 //! - `counting`: calls into rows; `report`: rows into totals; `trail`: the last calls of each tool and client, in order
-//! - `troubles`: the judge of health; `wording`: its warnings; `warnings`: the part of the handle that runs both
+//! - `cause`: why calls failed, and whom that accuses; `offer`: what else is known of a server
+//! - `troubles`: the judge of health; `wording`, `remedy`: its warnings; `warnings`: the part of the handle that runs them
 //! - `database`: the rows on disk; `key_uses`: when each API key was last used, and its former secrets
 //!
 //! State: local, and copied to all nodes (`history/` in the data folder); expected durations and troubles are replicated. The rows change
 //! too often for the replicated log, and for sled's synchronous file.
 
+mod cause;
 mod counting;
 mod database;
 mod key_uses;
+mod offer;
+mod remedy;
 mod report;
 #[cfg(test)]
 mod tests;
@@ -43,8 +47,9 @@ use troupe_cluster::shared_status::{Page, Reader, SharedStatus, read_all};
 use troupe_cluster::{ClusterHandle, EntityContext, ObserveTopic, ServiceError};
 use troupe_identity::access::AccessHandle;
 use troupe_policy::call_records::CallRecordsHandle;
-use troupe_policy::{CallEnd, CallRecorder, FinishedCall, RunningId};
+use troupe_policy::{CallEnd, CallOutcome, CallRecorder, FinishedCall, RunningId};
 use troupe_protocol::access::Role;
+use troupe_protocol::cluster::ClusterFormat;
 use troupe_protocol::console::{CallHistory, CallHistoryQuery};
 use troupe_protocol::error::{Code, Coded};
 use troupe_protocol::id::NodeId;
@@ -61,7 +66,9 @@ use self::trail::{CallsBySubject, OwnTrails, TRAIL_STEP_S};
 use self::troubles::{Trouble, UsualDurations};
 use self::warnings::Verdict;
 
-pub use self::troubles::{Offer, Offers};
+pub use self::offer::{Offer, Offers, ServerKind};
+pub use self::remedy::review_tool_changes;
+pub use self::wording::outage_warning;
 
 const TOPIC: ObserveTopic = ObserveTopic::new("history");
 const CHANGES_TOPIC: ObserveTopic = ObserveTopic::new("history_changes");
@@ -239,9 +246,22 @@ impl HistoryHandle {
 
     /// Counts a call, without an error message that is not to be kept.
     fn count(&self, call: &mut FinishedCall) {
-        call.error
-            .take_if(|_| self.0.error_messages == ErrorMessages::None);
+        if call.cause.message.is_some() && !self.keeps_message_of(call) {
+            call.cause.message = None;
+        }
         self.0.unwritten.lock().count(call);
+    }
+
+    fn keeps_message_of(&self, call: &FinishedCall) -> bool {
+        match self.0.error_messages {
+            ErrorMessages::Operator => true,
+            // Nodes of 0.4 would show the messages of lost calls to operators.
+            ErrorMessages::Admin => {
+                !matches!(call.outcome, CallOutcome::Failed(_))
+                    || self.0.cluster.membership().format() >= ClusterFormat::V5
+            }
+            ErrorMessages::None => false,
+        }
     }
 
     /// The call records, unless they are turned off.

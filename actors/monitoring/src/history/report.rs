@@ -6,7 +6,6 @@ use std::collections::BTreeMap;
 use troupe_protocol::call_record::CallRecordOutcome;
 use troupe_protocol::console::{CallGroup, CallHistory, CallHistoryQuery, CallStep, CallTotals};
 use troupe_protocol::time::Timestamp;
-use troupe_protocol::trace::TOOL_ERROR;
 
 use super::HistoryError;
 use super::counting::{Durations, HOUR_S, KEPT_S, Row, STEPS_S};
@@ -133,9 +132,9 @@ impl Report {
         add_to(&mut self.servers, "", &series.server);
         add_to(&mut self.tools, &series.server, &series.tool);
         add_to(&mut self.clients, "", &series.client);
-        let error = shown_error(series.outcome, &series.error, self.shows_messages);
+        let error = series.cause().shown(self.shows_messages);
         if !error.is_empty() {
-            add_to(&mut self.errors, &series.server, error);
+            add_to(&mut self.errors, &series.server, &error);
         }
     }
 
@@ -157,13 +156,6 @@ impl Report {
             clients: worst(self.clients, GROUPS_MAX),
             errors: worst(self.errors, GROUPS_MAX),
         }
-    }
-}
-
-pub fn shown_error(outcome: CallRecordOutcome, error: &str, shows_messages: bool) -> &str {
-    match outcome {
-        CallRecordOutcome::ToolError if error.is_empty() || !shows_messages => TOOL_ERROR,
-        _ => error,
     }
 }
 

@@ -2,7 +2,7 @@ mod endings;
 
 use tempfile::TempDir;
 use troupe_cluster::pinned::Pinned;
-use troupe_policy::{CallOutcome, CallSource, InterruptedCalls};
+use troupe_policy::{CallCause, CallOutcome, CallSource, InterruptedCalls};
 use troupe_protocol::server::ServerName;
 use troupe_protocol::time::Timestamp;
 
@@ -24,7 +24,10 @@ fn call(tool: &str, client: &str, duration_ms: u64, error: Option<&str>) -> Fini
         decided_by: None,
         approved_by: None,
         guards: Vec::new(),
-        error: error.map(str::to_owned),
+        cause: CallCause {
+            message: error.map(str::to_owned),
+            ..CallCause::default()
+        },
         interrupted_by: None,
         correlation_id: None,
         began_at: Timestamp::default(),

@@ -13,6 +13,7 @@ use troupe_protocol::call_fault::Fault;
 use troupe_protocol::call_record::CallRecordOutcome;
 use troupe_protocol::id::NodeId;
 
+use super::cause::{CallClass, without_message};
 use super::counting::{Durations, End, HOUR_S, Row, Series, TRAIL_CALLS_MAX};
 
 pub const TRAIL_STEP_S: i64 = 0;
@@ -76,6 +77,10 @@ pub struct Calls {
 }
 
 impl Calls {
+    pub fn class(&self) -> CallClass {
+        self.series.cause().class()
+    }
+
     pub fn is_bad(&self) -> bool {
         self.series.outcome != CallRecordOutcome::Answered
     }
@@ -136,6 +141,7 @@ fn parts(series: &Series) -> Vec<Series> {
     };
     let mut of_tool = series.clone();
     match series.fault() {
+        Some(Fault::Caller) if series.cause().is_throttled() => return Vec::new(),
         Some(Fault::Caller | Fault::Troupe) => return vec![of_client],
         Some(Fault::Server) => {
             (of_client.outcome, of_client.error) = (CallRecordOutcome::Answered, String::new())
@@ -257,7 +263,8 @@ impl OwnTrails {
                 if is_failure && !self.trails.contains_key(&part) {
                     self.detailed_rows += 1;
                     if self.detailed_rows > DETAILED_ROWS_MAX {
-                        (part.client, part.error) = (OTHER.to_owned(), OTHER.to_owned());
+                        part.client = OTHER.to_owned();
+                        part.error = without_message(part.outcome, &part.error).to_owned();
                     }
                 }
                 new.entry(part).or_default().extend(endings);

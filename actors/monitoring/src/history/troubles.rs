@@ -17,18 +17,17 @@ mod tests;
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
-use troupe_policy::OTHER;
 
-use self::failing::Background;
 use super::counting::{HOUR_S, KEPT_S};
+use super::offer::{Offer, Offers};
 use super::report::Period;
 use super::trail::{Calls, CallsBySubject, Kind, SECOND_US, Subject};
 
-pub use self::failing::{Failing, many_failed};
+pub use self::failing::Failing;
 pub use self::refused::Refused;
 pub use self::slow::{Slow, UsualDurations};
 
-pub const RECENT_MINUTES: i64 = 5;
+const RECENT_MINUTES: i64 = 5;
 const MINUTE_US: i64 = 60 * SECOND_US;
 const RECENT_US: i64 = RECENT_MINUTES * MINUTE_US;
 const DAY_US: i64 = 24 * HOUR_S * SECOND_US;
@@ -36,39 +35,17 @@ const KEPT_US: i64 = KEPT_S * SECOND_US;
 
 /// Fewer failures or refusals are never a warning.
 const BAD_CALLS_MIN: u64 = 5;
-/// A warning that has come back at once so often no longer ends with one good call.
-const RELAPSES_MAX: u8 = 2;
 /// Stored evidence may be so much out of date: less than [`RECENT_US`], after which the steps no longer tell it.
 const REWRITTEN_AFTER_US: i64 = 4 * MINUTE_US;
 /// For the open troubles of each kind, and again for the others.
 const STORED_MAX: usize = 1_000;
-
-/// A server that is in service.
-#[derive(Debug, Clone, Default)]
-pub struct Offer {
-    /// The time of its registration. Earlier calls went to another server of this name.
-    pub since_us: i64,
-    /// Empty if they are unknown.
-    pub tools: BTreeSet<String>,
-    /// Whether its calls are meant to outlast their callers' patience.
-    pub has_long_calls: bool,
-}
-
-impl Offer {
-    fn has_tool(&self, tool: &str) -> bool {
-        !["", OTHER].contains(&tool) && (self.tools.is_empty() || self.tools.contains(tool))
-    }
-}
-
-/// By the name of the server.
-pub type Offers = BTreeMap<String, Offer>;
 
 /// What is remembered of a subject.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
 pub struct Trouble {
     /// Calls up to this time belong to a warning that has ended.
     pub ended_us: i64,
-    /// How often in a row good calls have ended the warning, and it was back within minutes.
+    /// How often in a row a quick call has ended the warning of a slow tool, and it was back within minutes.
     pub relapses: u8,
     pub state: State,
 }
@@ -78,7 +55,7 @@ pub struct Trouble {
 pub enum State {
     #[default]
     Calm,
-    /// Failures that are too few for a warning, and that the history is about to forget.
+    /// Only in records of release 0.4. It counts as calm.
     Suspect(Vec<Calls>),
     Failing(Failing),
     Slow(Slow),
@@ -112,8 +89,7 @@ impl Trouble {
     /// The calls that outlast the history.
     fn evidence(&self) -> &[Calls] {
         match &self.state {
-            State::Calm => &[],
-            State::Suspect(calls) => calls,
+            State::Calm | State::Suspect(_) => &[],
             State::Failing(failing) => &failing.calls,
             State::Slow(slow) => &slow.calls,
             State::Refused(refused) => std::slice::from_ref(&refused.last),
@@ -124,31 +100,11 @@ impl Trouble {
         self.evidence().last().map_or(0, |call| call.at_us)
     }
 
-    fn flaps(&self) -> bool {
-        self.relapses >= RELAPSES_MAX
-    }
-
     fn with(&self, state: State) -> Self {
         Self {
             ended_us: self.ended_us,
             relapses: self.relapses,
             state,
-        }
-    }
-
-    fn opened(&self, state: State, now_us: i64) -> Self {
-        let mut trouble = self.with(state);
-        if now_us - self.ended_us >= RECENT_US {
-            trouble.relapses = 0;
-        }
-        trouble
-    }
-
-    fn ended_by(&self, good_call: Option<&Calls>) -> Self {
-        Self {
-            ended_us: good_call.map_or(self.ended_us, |call| call.at_us),
-            relapses: self.relapses.saturating_add(1),
-            state: State::Calm,
         }
     }
 
@@ -178,7 +134,7 @@ impl Judge<'_> {
     }
 
     pub fn troubles(&self) -> Troubles {
-        let (background, mut troubles) = (Background::of(self), Troubles::new());
+        let mut troubles = Troubles::new();
         for subject in self.subjects() {
             let mut before = self.stored.get(&subject).cloned().unwrap_or_default();
             let offer = self.offers.get(&subject.scope);
@@ -192,10 +148,8 @@ impl Judge<'_> {
                 (Kind::Refused, _) => self.of_client(&subject, &before),
                 (_, None) if before.is_open() => Trouble::ended(self.now_us),
                 (_, None) => Trouble::ended(before.ended_us),
-                (Kind::Tool, Some(offer)) => self.of_tool(&subject, &before, offer, &background),
-                (Kind::Server, Some(offer)) => {
-                    self.of_server(&subject, before, offer, &background, &troubles)
-                }
+                (Kind::Tool, Some(offer)) => self.of_tool(&subject, &before, offer),
+                (Kind::Server, Some(offer)) => self.of_server(&subject, &before, offer, &troubles),
                 (Kind::Slow, Some(offer)) => self.of_durations(&subject, &before, offer),
             };
             // An end is remembered for as long as the history has the calls before it.

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use tokio::time::Instant;
 use troupe_protocol::access::Role;
-use troupe_protocol::api::Warning;
+use troupe_protocol::api::{Severity, Warning};
 use troupe_protocol::console::{Attention, CallHistoryQuery};
 use troupe_protocol::error::Coded;
 use troupe_runtime::Deadline;
@@ -16,9 +16,9 @@ use troupe_store::{Change, RECORD_BYTES_MAX, RecordBatch, WriteError};
 
 use super::report::Period;
 use super::trail::{CallsBySubject, SECOND_US, Subject, TRAIL_STEP_S};
-use super::troubles::{Judge, Offers, Trouble, Troubles, changes};
+use super::troubles::{Judge, Trouble, Troubles, changes};
 use super::wording::{self, Found};
-use super::{HistoryError, HistoryHandle, Stored, now_us};
+use super::{HistoryError, HistoryHandle, Offers, Stored, now_us};
 
 /// A verdict is kept for so many times as long as it took, within these bounds.
 const FRESH_FACTOR: u32 = 5;
@@ -73,7 +73,9 @@ impl HistoryHandle {
     pub async fn failing_servers(&self) -> BTreeSet<String> {
         let warnings = self.warnings().await.unwrap_or_default().into_iter();
         warnings
-            .filter(|found| found.warning.code == Warning::CALLS_FAILING)
+            .filter(|found| {
+                found.warning.code == Warning::CALLS_FAILING && found.warning.severity > Severity::Info
+            })
             .map(|found| found.warning.subject)
             .collect()
     }
@@ -214,7 +216,11 @@ impl HistoryHandle {
             fresh_until: Instant::now()
                 + (began.elapsed() * FRESH_FACTOR).clamp(FRESH_FOR_MIN, FRESH_FOR_MAX),
             is_written: AtomicBool::new(false),
-            found: wording::warnings(&troubles, self.0.error_messages.are_shown_to(Role::Operator)),
+            found: wording::warnings(
+                &troubles,
+                judge.offers,
+                self.0.error_messages.are_shown_to(Role::Operator),
+            ),
             stored,
             troubles,
         })

@@ -1,21 +1,28 @@
-//! Turns open troubles into warnings: one for each cause, in one sentence. Pure.
+//! Turns open troubles into warnings: one for each cause, with its title, reason and remedy. Pure.
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
+use troupe_outbound::http_error::HttpError;
 use troupe_policy::OTHER;
-use troupe_protocol::api::{Severity, Warning};
+use troupe_protocol::api::{Remedy, RemedyAction, Severity, Warning, WarningScope};
 use troupe_protocol::call_fault::{Fault, UNKNOWN_CLIENT};
-use troupe_protocol::call_record::CallRecordOutcome;
 use troupe_protocol::console::Attention;
 use troupe_protocol::error::Code;
+use troupe_protocol::health::{HealthReport, HealthStatus};
+use troupe_protocol::server::audience::Messages;
+use troupe_protocol::text::shortened;
 use troupe_protocol::time::Timestamp;
 
-use super::report::shown_error;
-use super::trail::{Calls, Kind, Subject, bad, median_ms, ranked, total};
-use super::troubles::{Failing, RECENT_MINUTES, Refused, Slow, State, Troubles, many_failed};
+use super::cause::{CallClass, RowCause};
+use super::offer::{Offer, Offers, ServerKind};
+use super::remedy;
+use super::trail::{Calls, Kind, Subject, median_ms, ranked, total};
+use super::troubles::{Failing, Refused, Slow, State, Troubles};
 
 const NAMES_MAX: usize = 5;
+const REASON_CHARS_MAX: usize = 300;
+const HEALTH_CHECK: &str = "the next health check";
 
 /// The open troubles that one warning covers.
 type Group<'a, T> = [(&'a Subject, &'a T)];
@@ -26,156 +33,254 @@ pub struct Found {
     pub subjects: Vec<Subject>,
 }
 
-pub fn warnings(troubles: &Troubles, shows_messages: bool) -> Vec<Found> {
-    let mut by_server: BTreeMap<&str, Vec<(&Subject, &Failing)>> = BTreeMap::new();
-    let mut by_cause: BTreeMap<&str, Vec<(&Subject, &Refused)>> = BTreeMap::new();
-    let mut slow_tools = Vec::new();
+pub fn warnings(troubles: &Troubles, offers: &Offers, shows_messages: bool) -> Vec<Found> {
+    let mut failures: BTreeMap<_, Vec<(&Subject, &Failing)>> = BTreeMap::new();
+    let mut refusals: BTreeMap<_, Vec<(&Subject, &Refused)>> = BTreeMap::new();
+    let mut warnings = Vec::new();
     for (subject, trouble) in troubles {
         let scope = subject.scope.as_str();
         match &trouble.state {
             State::Calm | State::Suspect(_) => {}
-            State::Failing(failing) => by_server.entry(scope).or_default().push((subject, failing)),
-            State::Slow(slow) => slow_tools.push(of_slow(subject, slow)),
-            State::Refused(refused) => by_cause.entry(scope).or_default().push((subject, refused)),
+            State::Failing(failing) => {
+                let key = (scope, cause_key(failing.main_cause()));
+                failures.entry(key).or_default().push((subject, failing));
+            }
+            State::Slow(slow) => warnings.push(of_slow(subject, slow)),
+            State::Refused(refused) => refusals
+                .entry((scope, refused.is_lockout()))
+                .or_default()
+                .push((subject, refused)),
         }
     }
-    let mut warnings = Vec::new();
-    for (server, group) in by_server {
-        let has_one_cause = group.iter().all(|(_, failing)| failing.cause == group[0].1.cause);
-        if group.len() > NAMES_MAX || (group.len() > 1 && has_one_cause) {
-            let whole = Subject::new(Kind::Server, server, "");
-            warnings.push(of_failing(&whole, &group, shows_messages));
-        } else {
-            warnings.extend(
-                group
-                    .chunks(1)
-                    .map(|one| of_failing(one[0].0, one, shows_messages)),
-            );
-        }
+    for ((server, _), group) in failures {
+        warnings.extend(
+            offers
+                .get(server)
+                .map(|offer| of_failing(server, offer, &group, shows_messages)),
+        );
     }
-    warnings.extend(slow_tools);
-    for (cause, mut group) in by_cause {
+    for mut group in refusals.into_values() {
         group.sort_by_key(|(_, refused)| Reverse(refused.refused));
-        // A dismissal also covers the clients that the warning no longer names.
-        let subjects = subjects_of(&group);
-        if group.iter().any(|(_, refused)| !refused.has_recovered) {
-            group.retain(|(_, refused)| !refused.has_recovered);
-        }
-        let attention = of_refused(&Subject::new(Kind::Refused, cause, ""), &group);
-        warnings.push(Found { attention, subjects });
+        warnings.push(of_refused(&group));
     }
+    warnings.sort_by_key(|found| found.attention.warning.harm_order());
     warnings
 }
 
-fn of_failing(whole: &Subject, group: &Group<'_, Failing>, shows_messages: bool) -> Found {
+/// Equal for failures with one cause. The messages of one fault of a server can differ.
+fn cause_key(cause: RowCause<'_>) -> (CallClass, &str) {
+    match cause.class() {
+        CallClass::ToolError => (CallClass::ToolError, cause.message),
+        class => (class, cause.headline),
+    }
+}
+
+/// The warning about a server whose health checks show an [outage](HealthReport::has_outage).
+pub fn outage_warning(server: &str, offer: &Offer, report: &HealthReport, messages: &Messages) -> Attention {
+    let error = report.last_error.as_deref().unwrap_or("no response");
+    let code = report.last_error_code.as_ref().and_then(|code| code.parse().ok());
+    let http_error = if offer.kind == ServerKind::Url {
+        HttpError::find_in(error)
+    } else {
+        None
+    };
+    // The errors of callers end with advice, which the remedy replaces.
+    let reason = match (http_error, code, &offer.missing_secret) {
+        (Some(error), ..) => with_message(
+            &format!("the server returned HTTP {}", error.status),
+            &messages.of(error.body),
+        ),
+        (_, Some(Code::UpstreamNeedsLogin), _) => "the server requires a login".to_owned(),
+        (_, Some(Code::SecretNotFound), Some(secret)) => format!("the secret {secret} is not set"),
+        _ => messages.of(error),
+    };
+    let (warning_code, title) = match report.status {
+        HealthStatus::Offline => (Warning::SERVERS_OFFLINE, format!("{server} is offline")),
+        _ => (
+            "health_checks_rejected",
+            format!("{server} rejects its health checks"),
+        ),
+    };
+    let mut warning = Warning::new(
+        warning_code,
+        WarningScope::Server,
+        title,
+        shortened(&reason, REASON_CHARS_MAX),
+    )
+    .with_title_in_text()
+    .with_severity(Severity::Error)
+    .with_subject(server)
+    .with_remedy(remedy::for_server(
+        server,
+        offer,
+        code,
+        http_error.map(|error| error.status),
+    ));
+    warning.waits_for = Some(HEALTH_CHECK.to_owned());
+    Attention {
+        cause: report.last_error_code.clone(),
+        since: report.since,
+        ..warning.into()
+    }
+}
+
+fn of_failing(server: &str, offer: &Offer, group: &Group<'_, Failing>, shows_messages: bool) -> Found {
+    let cause = group[0].1.main_cause();
+    let failures: Vec<Calls> = group.iter().flat_map(|(_, failing)| failing.failures()).collect();
+    let tools = ranked(&failures, |call| call.series.tool.clone());
+    let tool = match group {
+        [(subject, _)] if subject.kind == Kind::Tool => Some(subject.name.clone()),
+        _ => None,
+    };
+    let names = listed(tools.iter().map(|(tool, _)| tool_in_words(tool)).collect());
+    let (count, client) = count_in_words(group, &failures);
+    let reason = format!("{}. {count}", failure_in_words(cause, &failures, shows_messages));
+    let is_changed = group.iter().all(|(_, failing)| failing.precedes_change(offer));
+    let mut warning = if is_changed && offer.checked_us >= offer.changed_us {
+        let title = format!("{server} passed its health check after a change");
+        Warning::new(
+            Warning::CALLS_FAILING,
+            WarningScope::Server,
+            title,
+            format!("before the change, {reason}"),
+        )
+        .with_severity(Severity::Info)
+    } else {
+        let (scope, title) = match cause.class() {
+            CallClass::ServerFault => (WarningScope::Server, format!("{server} cannot serve {names}")),
+            CallClass::Cancelled => (WarningScope::Tool, format!("{server}: no answer from {names}")),
+            _ => (WarningScope::Tool, format!("{server}: only errors from {names}")),
+        };
+        // In a tool's error, a status such as 404 is about the request, and not about the server's URL.
+        let status = cause
+            .http_status()
+            .filter(|status| scope == WarningScope::Server || *status == 429);
+        Warning::new(Warning::CALLS_FAILING, scope, title, reason)
+            .with_severity(Severity::Error)
+            .with_remedy(remedy::for_server(server, offer, cause.code(), status))
+    };
+    warning.waits_for = Some(if is_changed && warning.severity > Severity::Info {
+        HEALTH_CHECK.to_owned()
+    } else if is_changed || group.iter().all(|(_, failing)| failing.is_run) {
+        format!("a successful call of {names}")
+    } else {
+        "20 calls without this fault".to_owned()
+    });
+    let key = match group {
+        [(subject, _)] => subject.key(),
+        _ => format!("{server}/{}/{}", cause.class() as u8, cause_key(cause).1),
+    };
+    let attention = Attention {
+        tool,
+        client,
+        cause: cause.code().map(|code| code.to_string()),
+        since: group.iter().map(|(_, failing)| failing.since_us).min().map(time),
+        ..with_id(&key, warning.with_subject(server).with_title_in_text())
+    };
     let mut subjects = subjects_of(group);
     // Otherwise the failures of a dismissed server would still count for its tools.
-    for (server, failing) in group.iter().filter(|(subject, _)| subject.kind == Kind::Server) {
-        for (tool, _) in ranked(&failing.calls, |call| call.series.tool.clone()) {
-            subjects.push(Subject::new(Kind::Tool, &server.scope, &tool));
-        }
-    }
-    let attention = Attention {
-        since: group.iter().map(|(_, failing)| failing.since_us).min().map(time),
-        ..failures_in_words(whole, group, shows_messages)
-    };
+    subjects.extend(
+        tools
+            .iter()
+            .map(|(tool, _)| Subject::new(Kind::Tool, server, tool)),
+    );
+    subjects.sort();
+    subjects.dedup();
     Found { attention, subjects }
 }
 
-fn failures_in_words(whole: &Subject, group: &Group<'_, Failing>, shows_messages: bool) -> Attention {
-    let (server, has_server) = (
-        &whole.scope,
-        group.iter().any(|(subject, _)| subject.kind == Kind::Server),
-    );
-    let (mut recent, mut latest) = (Vec::new(), Vec::new());
-    for (subject, failing) in group {
-        // The server's own calls include the successes of all tools.
-        let counts = |calls: &&Calls| calls.is_bad() || !has_server || subject.kind == Kind::Server;
-        recent.extend(failing.recent.iter().filter(counts).cloned());
-        latest.extend(failing.calls.iter().filter(counts).cloned());
+fn tool_in_words(tool: &str) -> String {
+    match tool {
+        "" => "resources or prompts".to_owned(),
+        OTHER => "other tools".to_owned(),
+        tool => tool.to_owned(),
     }
-    let last = last_of(latest.iter());
-    let is_recent = many_failed(&recent);
-    let mut calls = if is_recent { recent } else { latest };
-    let (failed, all) = (bad(&calls), total(&calls));
-    let mut text = match failed * 100 / all.max(1) {
-        percent if is_recent => {
-            format!("{percent} % of calls failed in the last {RECENT_MINUTES} minutes ({failed} of {all})")
-        }
-        100 => format!("the last {all} calls failed (last call {last})"),
-        _ => format!("{failed} of the last {all} calls failed (last call {last})"),
-    };
-    if has_server {
-        let tools = ranked(&calls, |calls| match calls.series.tool.as_str() {
-            "" => "resources or prompts".to_owned(),
-            OTHER => "other tools".to_owned(),
-            tool => tool.to_owned(),
-        });
-        text = format!(
-            "{server}: {text}, at {}",
-            listed(tools.into_iter().map(|(tool, _)| tool).collect())
-        );
+}
+
+/// How many calls failed, and the client that made most of them.
+fn count_in_words(group: &Group<'_, Failing>, failures: &[Calls]) -> (String, Option<String>) {
+    let failed = total(failures);
+    let all: u64 = group.iter().map(|(_, failing)| total(&failing.calls)).sum();
+    let count = if failed == all {
+        format!("The last {all} calls failed")
     } else {
-        let tools = group.iter().map(|(tool, _)| format!("{server}/{}", tool.name));
-        text = format!("{}: {text}", listed(tools.collect()));
-    }
-    let most = |ranked: Vec<(String, u64)>| ranked.into_iter().find(|(name, _)| name != OTHER);
-    let client =
-        most(ranked(&calls, |calls| calls.series.client.clone())).filter(|(_, count)| count * 2 > failed);
-    if let Some((client, count)) = &client {
-        text += &format!(
-            ", {} from {client}",
-            if *count == failed { "all" } else { "most" }
-        );
-    }
-    let error_of = |calls: &Calls| match calls.series.outcome {
-        CallRecordOutcome::Cancelled => String::new(),
-        outcome => shown_error(outcome, &calls.series.error, shows_messages).to_owned(),
+        format!("{failed} of the last {all} calls failed")
     };
-    let (error, count) = most(ranked(&calls, error_of)).unwrap_or_default();
-    calls.retain(|calls| calls.is_bad() && error_of(calls) == error);
-    let waited_s = median_ms(&calls) as f64 / 1e3;
-    text += &match (error.is_empty(), count == failed) {
-        _ if count == 0 => String::new(),
-        (true, true) => format!(": the callers gave up after {waited_s:.1} s"),
-        (true, false) => format!(", {count} because the callers gave up after {waited_s:.1} s"),
-        (false, true) => format!(": “{error}”"),
-        (false, false) => format!(", {count} with “{error}”"),
+    match ranked(failures, |call| call.series.client.clone())
+        .into_iter()
+        .next()
+    {
+        Some((client, calls)) if client != OTHER && calls * 2 > failed => {
+            let share = if calls == failed { "all" } else { "most" };
+            (format!("{count}, {share} from {client}"), Some(client))
+        }
+        _ => (count, None),
+    }
+}
+
+fn failure_in_words(cause: RowCause<'_>, failures: &[Calls], shows_messages: bool) -> String {
+    let waited_s = median_ms(failures) as f64 / 1e3;
+    let what = match (cause.http_status(), cause.code()) {
+        (Some(status), _) => format!("the server returned HTTP {status}"),
+        (_, Some(Code::UpstreamTimeout)) => format!("the calls timed out after {waited_s:.1} s"),
+        (_, Some(code)) => cause_in_words(code).to_owned(),
+        _ if cause.class() == CallClass::Cancelled => format!("the callers gave up after {waited_s:.1} s"),
+        _ => "the server returned an error".to_owned(),
     };
-    Attention {
-        client: client.map(|(client, _)| client),
-        cause: calls
-            .first()
-            .and_then(|calls| calls.series.code())
-            .map(|code| code.to_string()),
-        ..attention(Warning::CALLS_FAILING, Severity::Error, whole, text)
+    if shows_messages && cause.message != OTHER {
+        with_message(&what, cause.message)
+    } else {
+        what
+    }
+}
+
+fn with_message(what: &str, message: &str) -> String {
+    if message.is_empty() {
+        what.to_owned()
+    } else {
+        format!("{what}: “{message}”")
     }
 }
 
 fn of_slow(tool: &Subject, slow: &Slow) -> Found {
+    let Subject {
+        scope: server, name, ..
+    } = tool;
     let duration_ms = median_ms(&slow.calls);
-    let usually = slow
-        .usual_ms
-        .map(|ms| format!(", usually {:.2} s", ms as f64 / 1e3));
-    let text = format!(
-        "{}/{} takes {:.1} s (median){} (last slow call {})",
-        tool.scope,
-        tool.name,
-        duration_ms as f64 / 1e3,
-        usually.unwrap_or_default(),
-        last_of(slow.calls.iter()),
-    );
+    let mut reason = format!("{server}/{name} takes {:.1} s (median)", duration_ms as f64 / 1e3);
+    if let Some(usual_ms) = slow.usual_ms {
+        reason += &format!(", usually {:.2} s", usual_ms as f64 / 1e3);
+    }
+    let advice = "if this duration is normal, mark it as expected in the console";
+    let mut warning = Warning::new(
+        Warning::CALLS_SLOW,
+        WarningScope::Tool,
+        format!("{name} is slow"),
+        reason,
+    )
+    .with_subject(server)
+    .with_remedy(Remedy::new(
+        RemedyAction::ExpectDuration,
+        "Mark as expected",
+        advice,
+    ));
+    warning.waits_for = Some("a call at the usual speed".to_owned());
     let attention = Attention {
+        tool: Some(name.clone()),
         duration_ms: Some(duration_ms as u32),
         since: Some(time(slow.since_us)),
-        ..attention(Warning::CALLS_SLOW, Severity::Warning, tool, text)
+        ..with_id(&tool.key(), warning)
     };
-    let subjects = vec![tool.clone()];
-    Found { attention, subjects }
+    Found {
+        attention,
+        subjects: vec![tool.clone()],
+    }
 }
 
-/// The most refused client comes first.
-fn of_refused(cause: &Subject, group: &Group<'_, Refused>) -> Attention {
+/// The clients have one error code, and the most refused comes first.
+fn of_refused(group: &Group<'_, Refused>) -> Found {
+    let (first, first_refusals) = group[0];
+    let code = first_refusals.last.series.code();
     let clients = || group.iter().map(|(client, _)| client.name.as_str());
     let refusals = || group.iter().map(|(_, refused)| *refused);
     let names = clients().map(|client| match client {
@@ -183,24 +288,45 @@ fn of_refused(cause: &Subject, group: &Group<'_, Refused>) -> Attention {
         OTHER => "other clients".to_owned(),
         client => client.to_owned(),
     });
-    let (code, verb) = match group[0].1.last.series.fault() {
-        Some(Fault::Troupe) => (Warning::CALLS_DROPPED, "could not serve"),
-        _ => (Warning::CALLERS_REFUSED, "refused"),
-    };
-    let text = format!(
-        "Troupe {verb} {} of {} requests from {}: {} ({}, last {})",
+    let names = listed(names.collect());
+    let reason = format!(
+        "{} ({} of {} requests)",
+        code.map_or("unknown cause", cause_in_words),
         refusals().map(|refused| refused.refused).sum::<u64>(),
         refusals().map(|refused| refused.requests).sum::<u64>(),
-        listed(names.collect()),
-        cause.scope.parse().map_or("unknown cause", cause_in_words),
-        cause.scope,
-        last_of(refusals().map(|refused| &refused.last)),
     );
-    Attention {
+    let mut warning = if first_refusals.last.series.fault() == Some(Fault::Troupe) {
+        Warning::new(
+            Warning::CALLS_DROPPED,
+            WarningScope::Client,
+            format!("Troupe could not serve {names}"),
+            reason,
+        )
+        .with_remedy(remedy::check_nodes())
+    } else {
+        Warning::new(
+            Warning::CALLERS_REFUSED,
+            WarningScope::Client,
+            format!("Troupe refuses {names}"),
+            reason,
+        )
+        .with_remedy(remedy::for_client(&first.name, code))
+    };
+    warning.waits_for = Some("a served request, or a day without a refused one".to_owned());
+    let mut key = Subject::new(Kind::Refused, &first.scope, "").key();
+    if !first_refusals.is_lockout() {
+        warning.severity = Severity::Info;
+        key.push_str("note");
+    }
+    let attention = Attention {
         clients: clients().take(NAMES_MAX).map(str::to_owned).collect(),
-        cause: Some(cause.scope.clone()),
+        cause: Some(first.scope.clone()),
         since: refusals().map(|refused| refused.since_us).min().map(time),
-        ..attention(code, Severity::Warning, cause, text)
+        ..with_id(&key, warning.with_subject(&first.scope).with_title_in_text())
+    };
+    Found {
+        attention,
+        subjects: subjects_of(group),
     }
 }
 
@@ -212,13 +338,13 @@ fn subjects_of<T>(group: &Group<'_, T>) -> Vec<Subject> {
 fn cause_in_words(code: Code) -> &'static str {
     match code {
         Code::Unauthenticated => "the key is revoked, expired or wrong",
-        Code::Forbidden => "the role or the restrictions of the key do not permit them",
-        Code::AccessDenied => "the access rules do not allow them",
+        Code::Forbidden => "the role or the restrictions of the key do not permit the requests",
+        Code::AccessDenied => "the access rules do not allow the requests",
         Code::LimitReached => "a limit is used up",
-        Code::GuardRefused => "a guard blocks them",
+        Code::GuardRefused => "a guard blocks the requests",
         Code::ToolHeld => "the changed definition of a tool is not accepted yet",
-        Code::AccountNeeded => "no personal account is connected",
-        Code::ToolNotFound => "they call a tool that does not exist",
+        Code::AccountNeeded => "the personal account is not connected, or its login has expired",
+        Code::ToolNotFound => "the called tool does not exist",
         other => other.entry().title,
     }
 }
@@ -238,27 +364,13 @@ fn time(at_us: i64) -> Timestamp {
     Timestamp::from_unix_ms(at_us / 1_000)
 }
 
-fn last_of<'a>(calls: impl Iterator<Item = &'a Calls>) -> String {
-    let last_us = calls.map(|call| call.at_us).max();
-    time(last_us.unwrap_or(0))
-        .as_jiff()
-        .strftime("on %Y-%m-%d at %H:%M UTC")
-        .to_string()
-}
-
-fn attention(code: &str, severity: Severity, subject: &Subject, text: String) -> Attention {
+fn with_id(key: &str, warning: Warning) -> Attention {
     // FNV-1a, which is the same in every release.
-    let hash = subject.key().bytes().fold(0x811c_9dc5_u32, |hash, byte| {
+    let hash = key.bytes().fold(0x811c_9dc5_u32, |hash, byte| {
         (hash ^ u32::from(byte)).wrapping_mul(0x0100_0193)
     });
     Attention {
         id: Some(format!("{hash:08x}")),
-        tool: Some(subject.name.clone()).filter(|tool| !tool.is_empty()),
-        ..Attention::from(Warning {
-            code: code.to_owned(),
-            severity,
-            text,
-            subject: subject.scope.clone(),
-        })
+        ..warning.into()
     }
 }

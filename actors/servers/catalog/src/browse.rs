@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
-use troupe_protocol::api::{Page, PageQuery, Severity, Warning};
+use troupe_protocol::api::{Page, PageQuery, Remedy, RemedyAction, Severity, Warning, WarningScope};
 use troupe_protocol::server::catalog::{CatalogEntry, CatalogEntryDetail, CatalogEntryQuery, OutdatedServer};
 use troupe_protocol::server::official::LATEST;
 use troupe_protocol::server::{Audience, OfficialStatus, ServerName};
@@ -42,6 +42,7 @@ impl Catalogs {
     }
 
     /// The entries that fit a search, best first; without one, the recipes and then all others by name. Deleted entries are left out.
+    /// Among recipes that fit equally, the usual choices come first and the untested ones last.
     ///
     /// # Errors
     /// When the disk fails.
@@ -80,6 +81,7 @@ impl Catalogs {
                 }
             }
         }
+        hits.sort_by_key(|(_, _, found)| found.entry.position);
         hits.sort_by(|a, b| a.0.cmp(&b.0).then(b.1.total_cmp(&a.1)));
         let page = Page::slice(hits.into_iter(), query.cursor.as_deref(), query.limit);
         let mut items = Vec::new();
@@ -242,11 +244,9 @@ impl Catalogs {
 
     /// Withdrawn versions that are in use, catalogues that are out of date, and requests that wait.
     pub fn warnings(&self) -> Vec<Warning> {
-        let warning = |code: &str, severity, text, subject: &str| Warning {
-            code: code.to_owned(),
-            severity,
-            text,
-            subject: subject.to_owned(),
+        let warning = |code: &str, title: &str, reason: String, label: &str, advice: &str| {
+            let remedy = Remedy::new(RemedyAction::OpenCatalog, label, advice);
+            Warning::new(code, WarningScope::Setup, title, reason).with_remedy(remedy)
         };
         let mut warnings = Vec::new();
         for OutdatedServer {
@@ -265,27 +265,45 @@ impl Catalogs {
                     "has deleted it, which often means spam or malware",
                 ),
             };
-            let remedy = match latest {
-                Some(_) => format!("run `troupe catalog upgrade {server}`"),
-                None => format!("look for a successor, and run `troupe server remove {server}`"),
+            let (label, advice) = match latest {
+                Some(_) => ("Upgrade", format!("run `troupe catalog upgrade {server}`")),
+                None => (
+                    "Find a successor",
+                    format!("look for a successor, and run `troupe server remove {server}`"),
+                ),
             };
-            let text = format!("{server} has version {version}, but its catalogue {what}; {remedy}");
-            warnings.push(warning(code, Severity::Warning, text, server.as_str()));
+            let reason = format!("{server} has version {version}, but its catalogue {what}");
+            warnings.push(
+                warning(code, "Withdrawn version", reason, label, &advice).with_subject(server.as_str()),
+            );
         }
         for (catalog, servers) in self.unchecked() {
-            let text = format!(
-                "newer and deleted versions of {} are unknown, because catalogue {catalog} is missing or not read yet; see \
-                 `troupe catalog list`, and add it with `troupe catalog add`",
+            let reason = format!(
+                "newer and deleted versions of {} are unknown, because catalogue {catalog} is missing or not read yet",
                 servers.join(", ")
             );
-            warnings.push(warning("catalog_missing", Severity::Info, text, ""));
+            let advice = "see `troupe catalog list`, and add it with `troupe catalog add`";
+            warnings.push(
+                warning(
+                    "catalog_missing",
+                    "Missing catalogue",
+                    reason,
+                    "Add catalogue",
+                    advice,
+                )
+                .with_severity(Severity::Info),
+            );
         }
         for (name, record) in self.all() {
             if record.error.is_some() && now().unix_ms() - record.refreshed_at.unix_ms() > STALE_AFTER_MS {
-                let text = format!(
-                    "catalogue {name} could not be refreshed for more than a day; `troupe catalog list` has the reason"
-                );
-                warnings.push(warning("catalog_stale", Severity::Warning, text, ""));
+                let text = format!("catalogue {name} could not be refreshed for more than a day");
+                warnings.push(warning(
+                    "catalog_stale",
+                    "Outdated catalogue",
+                    text,
+                    "Check catalogue",
+                    "`troupe catalog list` has the reason",
+                ));
             }
         }
         let text = match self.pending_requests.load(Ordering::Relaxed) {
@@ -293,12 +311,15 @@ impl Catalogs {
             1 => "1 request to install a server waits".to_owned(),
             count => format!("{count} requests to install servers wait"),
         };
-        warnings.push(warning(
+        let reason = format!("{text} for an administrator");
+        let requests = warning(
             "install_requests",
-            Severity::Info,
-            format!("{text} for an administrator; see `troupe catalog requests`"),
-            "",
-        ));
+            "Requested servers",
+            reason,
+            "Review requests",
+            "see `troupe catalog requests`",
+        );
+        warnings.push(requests.with_severity(Severity::Info));
         warnings
     }
 }

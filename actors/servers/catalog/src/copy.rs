@@ -30,11 +30,26 @@ pub(super) struct Copy {
     pub index: Index,
 }
 
+/// The short names of the recipes with which most people begin, separated by white space.
+const USUAL_RECIPES: &str = include_str!("../recipes/usual.txt");
+
+fn position_of(manifest: &ServerJson) -> u8 {
+    if !manifest.recipe().is_some_and(|recipe| recipe.is_tested) {
+        return u8::MAX;
+    }
+    let earlier = USUAL_RECIPES
+        .split_whitespace()
+        .take_while(|name| *name != manifest.short_name());
+    u8::try_from(earlier.count()).unwrap_or(u8::MAX)
+}
+
 /// A server.
 pub(super) struct Entry {
     pub name: Box<str>,
     /// Whether the latest version has a distribution.
     pub is_installable: bool,
+    /// Orders entries that fit a search equally; the smallest comes first.
+    pub position: u8,
     /// The latest first, deleted ones last; never empty.
     pub versions: Vec<Version>,
 }
@@ -89,6 +104,7 @@ impl Copy {
             entries.push(Entry {
                 name: head.manifest.name,
                 is_installable: !install::distributions(&manifest).is_empty(),
+                position: position_of(&manifest),
                 versions: vec![version],
             });
         }

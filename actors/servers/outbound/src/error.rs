@@ -7,6 +7,7 @@ use troupe_protocol::long_call::{LongCall, LongCallId};
 use troupe_protocol::server::{Audience, ServerName, Transport};
 use troupe_protocol::time::Timestamp;
 
+use crate::http_error::HttpError;
 use crate::programs::install_hint;
 
 mod words;
@@ -517,9 +518,24 @@ impl UpstreamError {
         self
     }
 
-    /// Whether the server has answered with HTTP 429. Nodes exchange these errors in a fixed form, so only the reason has the status.
+    /// What the server or its connection gave as the cause, if the error says more than its code.
+    pub fn server_reason(&self) -> Option<&str> {
+        match self {
+            Self::Unreachable { reason, .. }
+            | Self::Died { reason, .. }
+            | Self::Protocol { reason, .. }
+            | Self::Rejected { reason, .. }
+            | Self::Throttled { reason, .. } => Some(reason),
+            _ => None,
+        }
+    }
+
+    /// Whether the server has answered with HTTP 429.
     pub fn is_too_many_requests(&self) -> bool {
-        matches!(self, Self::Throttled { reason, .. } | Self::Rejected { reason, .. } if reason.starts_with("HTTP 429"))
+        let (Self::Throttled { reason, .. } | Self::Rejected { reason, .. }) = self else {
+            return false;
+        };
+        HttpError::find_in(reason).is_some_and(|error| error.status == 429)
     }
 
     /// Whether the request was certainly not executed: the server never received it, or rejected it unread.

@@ -10,6 +10,7 @@ mod builtin;
 pub mod caller_name;
 mod error;
 pub mod http_client;
+pub mod http_error;
 mod local_call;
 mod options;
 pub mod programs;

@@ -1,10 +1,9 @@
 //! What people see of placements.
 
-use troupe_protocol::api::{Severity, Warning};
+use troupe_protocol::api::{Remedy, RemedyAction, Warning, WarningScope};
 use troupe_protocol::cluster::{ClusterFormat, Membership, Placement};
 use troupe_protocol::server::{ServerName, ServerPlacement};
 
-use crate::error::PlacementError;
 use crate::needs::{LocalFiles, Needs};
 use crate::record::Trouble;
 use crate::shared::Shared;
@@ -62,13 +61,8 @@ impl Shared {
             let of_nodes = self.warning_on_nodes(&needs, placement.as_deref(), &membership);
             let of_files =
                 placement.and_then(|placement| self.warning_on_files(&needs, &placement, &membership));
-            for (code, text) in of_nodes.into_iter().chain(of_files) {
-                warnings.push(Warning {
-                    code: code.to_owned(),
-                    severity: Severity::Warning,
-                    text,
-                    subject: needs.name.to_string(),
-                });
+            for warning in of_nodes.into_iter().chain(of_files) {
+                warnings.push(warning.with_subject(needs.name.as_str()));
             }
         }
         warnings
@@ -79,7 +73,7 @@ impl Shared {
         needs: &Needs,
         placement: Option<&Placement>,
         membership: &Membership,
-    ) -> Option<(&'static str, String)> {
+    ) -> Option<Warning> {
         let name = &needs.name;
         let is_allowed = |member| needs.allows(member, membership);
         if let Some(on) = needs
@@ -87,28 +81,54 @@ impl Shared {
             .as_ref()
             .filter(|_| !membership.members.values().any(is_allowed))
         {
-            return Some((
-                "server_misplaced",
-                PlacementError::NoNodeMatches(on.clone()).to_string(),
+            let reason = format!("no node has the name or label {on}");
+            let remedy = choose_placement(format!(
+                "start a node with --label {on}, or run `troupe server set {name} --on NODE`"
             ));
+            return Some(
+                Warning::new(
+                    "server_misplaced",
+                    WarningScope::Server,
+                    format!("{name} has no node"),
+                    reason,
+                )
+                .with_remedy(remedy),
+            );
         }
         let placement = placement.filter(|placement| placement.moving.is_none())?;
-        let (nodes, first) = (placement.distinct_nodes(), placement.nodes[0]);
-        let (node, remedy) = (
-            self.cluster.name_of(first),
-            format!("`troupe server move {name} NODE --leave-files`"),
-        );
-        if let Some(reason) = &placement.stays {
-            let text = if membership.is_alive(first) {
-                format!(
-                    "the server still runs on {node}, which drains: {reason}. To move it all the same, run {remedy}"
+        let first = placement.nodes[0];
+        let node = self.cluster.name_of(first);
+        let move_server = |lead: &str| {
+            let advice = format!("{lead}run `troupe server move {name} NODE --leave-files`");
+            Remedy::new(RemedyAction::OpenServer, "Move server", advice)
+        };
+        if let Some(files) = &placement.stays {
+            let (place, remedy) = if membership.is_alive(first) {
+                (
+                    format!("the server still runs on {node}, which drains"),
+                    move_server("to move it all the same, "),
                 )
             } else if !membership.members.contains_key(&first) {
-                format!("the server's node is not a member of this cluster: {reason}. Run {remedy}")
+                (
+                    "the server's node is not a member of this cluster".to_owned(),
+                    move_server(""),
+                )
             } else {
-                format!("the server waits for {node}: {reason}. Start that node, or run {remedy}")
+                (
+                    format!("the server waits for {node}"),
+                    move_server("start that node, or "),
+                )
             };
-            return Some(("server_stays", text));
+            let title = format!("{name} stays with its files");
+            return Some(
+                Warning::new(
+                    "server_stays",
+                    WarningScope::Server,
+                    title,
+                    format!("{place}: {files}"),
+                )
+                .with_remedy(remedy),
+            );
         }
         if let Some(on) = &needs.on
             && membership
@@ -116,15 +136,33 @@ impl Shared {
                 .get(&first)
                 .is_some_and(|member| !is_allowed(member))
         {
-            let text = format!(
-                "the server runs on {node}, which does not match --on {on}. To move it, run {remedy}"
+            let reason = format!("the server runs on {node}, which does not match {on}");
+            let title = format!("{name} is on the wrong node");
+            return Some(
+                Warning::new("server_misplaced", WarningScope::Setup, title, reason)
+                    .with_remedy(move_server("")),
             );
-            return Some(("server_misplaced", text));
         }
-        let (running, wanted) = (nodes.len(), needs.replicas);
-        let text =
-            format!("the server has {running} of {wanted} replicas, because no further node can run it");
-        (running < wanted).then_some(("replicas_missing", text))
+        let running = placement.distinct_nodes().len();
+        if running >= needs.replicas {
+            return None;
+        }
+        let reason = format!(
+            "the server has {running} of {} replicas, because no further node can run it",
+            needs.replicas
+        );
+        let remedy = choose_placement(format!(
+            "add a node, or run `troupe server set {name} --replicas {running}`"
+        ));
+        Some(
+            Warning::new(
+                "replicas_missing",
+                WarningScope::Server,
+                format!("{name} lacks replicas"),
+                reason,
+            )
+            .with_remedy(remedy),
+        )
     }
 
     fn warning_on_files(
@@ -132,7 +170,7 @@ impl Shared {
         needs: &Needs,
         placement: &Placement,
         membership: &Membership,
-    ) -> Option<(&'static str, String)> {
+    ) -> Option<Warning> {
         let (name, node) = (&needs.name, self.cluster.name_of(placement.nodes[0]));
         let trouble = needs.files.as_ref().and_then(|files| files.trouble.as_ref());
         match trouble.filter(|_| needs.is_carried()) {
@@ -140,11 +178,33 @@ impl Shared {
                 let reason = LocalFiles::TooLarge;
                 let text =
                     format!("the server stays on {node}, and its files are in no copy or backup: {reason}");
-                return Some(("server_bound", text));
+                let remedy = Remedy::manual("Remove files", "make the server's home folder smaller");
+                return Some(
+                    Warning::new(
+                        "server_bound",
+                        WarningScope::Setup,
+                        format!("{name} cannot fail over"),
+                        text,
+                    )
+                    .with_remedy(remedy),
+                );
             }
             Some(Trouble::Failing(reason)) => {
                 let text = format!("the copy of the server's files is outdated: {reason}");
-                return Some(("server_copy_outdated", text));
+                let remedy = Remedy::new(
+                    RemedyAction::OpenNode,
+                    "Check nodes",
+                    "check the disks and links of the nodes",
+                );
+                return Some(
+                    Warning::new(
+                        "server_copy_outdated",
+                        WarningScope::Server,
+                        format!("{name} could lose changes"),
+                        text,
+                    )
+                    .with_remedy(remedy),
+                );
             }
             None => {}
         }
@@ -155,25 +215,46 @@ impl Shared {
         {
             let mut reason = files.to_string();
             if files == LocalFiles::Written {
-                reason += &format!(" (see `troupe server log {name}`)");
+                reason += " (see the server's log)";
             }
-            let text = format!(
-                "{name} cannot leave {node}, so its calls fail while that node is away: {reason}. To keep it there, run \
-                 `troupe server set {name} --on {node}`; if these files are only caches, or all nodes share them, run \
-                 `troupe server set {name} --stateless`"
+            let reason =
+                format!("{name} cannot leave {node}, so its calls fail while that node is away: {reason}");
+            let remedy = choose_placement(format!(
+                "to keep it there, run `troupe server set {name} --on {node}`; if these files are only caches, or all \
+                 nodes share them, run `troupe server set {name} --stateless`"
+            ));
+            return Some(
+                Warning::new(
+                    "server_bound",
+                    WarningScope::Setup,
+                    format!("{name} cannot fail over"),
+                    reason,
+                )
+                .with_remedy(remedy),
             );
-            return Some(("server_bound", text));
         }
         let may_move = !needs.stays_with_files && needs.on.is_none() && membership.members.len() > 1;
         let files = needs.local_files().filter(|_| may_move)?;
         let written_on = needs.written_on.filter(|_| files == LocalFiles::Written);
         let node = self.cluster.name_of(written_on.unwrap_or(placement.home));
-        let text = format!(
-            "the server answers without some of its files when it leaves {node}: {files}. To keep it there, run \
-             `troupe server set {name} --on {node}`; if these files do not matter, set --stateless"
-        );
-        Some(("server_files_local", text))
+        let reason = format!("the server answers without some of its files when it leaves {node}: {files}");
+        let remedy = choose_placement(format!(
+            "to keep it there, run `troupe server set {name} --on {node}`; if these files do not matter, set --stateless"
+        ));
+        Some(
+            Warning::new(
+                "server_files_local",
+                WarningScope::Setup,
+                format!("{name} has local files"),
+                reason,
+            )
+            .with_remedy(remedy),
+        )
     }
+}
+
+fn choose_placement(advice: String) -> Remedy {
+    Remedy::new(RemedyAction::EditServer, "Choose placement", advice)
 }
 
 /// Otherwise the operator knows that the server depends on one node.

@@ -132,6 +132,7 @@ impl RegistryView {
             proposed_permissions: None,
             placement: None,
             sharing_note: None,
+            sharing_effect: None,
             accounts_disconnected: None,
             official: entry.official.clone(),
             versions: self.version_names(name)?,
@@ -188,7 +189,7 @@ impl RegistryView {
                 return None;
             }
             let is_failing = failing.contains(listed.entry.name.as_str());
-            let counts_as_failing = is_failing && status != HealthStatus::Offline;
+            let counts_as_failing = status.is_shown_as_failing(is_failing);
             if query.failing.is_some_and(|wanted| wanted != counts_as_failing) {
                 return None;
             }

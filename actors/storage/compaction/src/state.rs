@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use troupe_protocol::api::{Severity, Warning};
+use troupe_protocol::api::{Remedy, Warning, WarningScope};
 use troupe_protocol::time::Timestamp;
 
 /// The pause after a failure is one in this many parts of the stated time: an hour of a day.
@@ -57,12 +57,9 @@ impl Schedule {
             ),
             None => return None,
         };
-        Some(Warning {
-            code: code.to_owned(),
-            severity: Severity::Warning,
-            text: format!("{text}, so deleted data is still on the disk; run `troupe node compact`"),
-            subject: String::new(),
-        })
+        let reason = format!("{text}, so deleted data is still on the disk");
+        let remedy = Remedy::manual("Compact", "run `troupe node compact`");
+        Some(Warning::new(code, WarningScope::Node, "Erasure is delayed", reason).with_remedy(remedy))
     }
 }
 

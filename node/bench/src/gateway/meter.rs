@@ -74,7 +74,7 @@ fn sample_calls() -> Result<Vec<FinishedCall>, BenchError> {
                 decided_by: None,
                 approved_by: None,
                 guards: Vec::new(),
-                error: None,
+                cause: troupe_policy::CallCause::default(),
                 interrupted_by: None,
                 correlation_id: None,
                 began_at: Timestamp::default(),

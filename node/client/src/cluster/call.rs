@@ -12,6 +12,7 @@ use troupe_protocol::{
     time::Timestamp,
 };
 
+use super::call_summary::{self, SummaryArgs};
 use super::node::NodeNames;
 use crate::client::Client;
 use crate::error::CliError;
@@ -41,6 +42,10 @@ pub enum CallCommand {
         #[arg(long, conflicts_with_all = ["caller", "server", "tool", "outcome", "since", "until", "limit"])]
         running: bool,
     },
+    /// Sum the calls of all nodes by server, tool, client or error.
+    ///
+    /// The groups with the most calls without a result come first. Operators can read the sums of the last seven days.
+    Summary(SummaryArgs),
     /// Explain a recorded call, or print the result of one of your long calls.
     ///
     /// For a recorded call, the command says what decided it, such as a rule, limit or guard. For a long call that has
@@ -78,7 +83,7 @@ pub struct Wanted {
     #[arg(long)]
     tool: Option<String>,
     /// Show only calls with this outcome: answered, tool_error (the server returned an error), refused, cancelled or
-    /// lost (no response arrived).
+    /// lost (no MCP response arrived).
     #[arg(long, value_parser = outcome)]
     outcome: Option<CallRecordOutcome>,
     /// Show only calls since this time (2026-12-01T00:00:00Z) or within this period (such as 2w, 30d, 12h, 5m or 20s).
@@ -135,6 +140,7 @@ pub async fn run(client: &Client, mut command: CallCommand, output: Output) -> R
         *tool = tool_name::pattern(client, tool, wanted.server.as_slice()).await?;
     }
     match command {
+        CallCommand::Summary(args) => call_summary::run(client, args, output).await?,
         CallCommand::Show { id } => return show(client, &id, output).await,
         CallCommand::Cancel { id } => return running_calls::cancel(client, &id, output).await,
         CallCommand::List { running: true, .. } => {
@@ -328,6 +334,9 @@ fn is_unknown(record: &CallRecord) -> bool {
 }
 
 fn outcome_in_words(record: &CallRecord) -> String {
+    if let (Some(code), Some(status)) = (&record.code, record.http_status) {
+        return format!("{} ({code}): HTTP {status}", record.outcome);
+    }
     match record.code.as_ref().or(record.error.as_ref()) {
         Some(code) if is_unknown(record) => format!("{} ({code}): outcome unknown", record.outcome),
         Some(cause) => format!("{} ({cause})", record.outcome),

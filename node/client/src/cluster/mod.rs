@@ -2,6 +2,7 @@
 
 pub mod actor;
 pub mod call;
+mod call_summary;
 pub mod event;
 pub mod log;
 pub mod node;

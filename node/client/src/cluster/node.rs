@@ -7,7 +7,9 @@ use serde_json::{Value, json};
 use tokio::time::Instant;
 use troupe_protocol::{
     api::{Invitation, Page},
-    cluster::{ClusterStatus, Compactions, LinkState, LinkStatus, MemberStatus, Role, is_local_only},
+    cluster::{
+        ClusterStatus, Compactions, LinkState, LinkStatus, MemberState, MemberStatus, Role, is_local_only,
+    },
     id::NodeId,
     upstream::CallInFlight,
 };
@@ -16,7 +18,7 @@ use super::event;
 use super::node_leave::{self, LeaveArgs};
 use crate::client::Client;
 use crate::error::CliError;
-use crate::output::{Output, Table, or_dash};
+use crate::output::{Output, Table, counted, or_dash};
 use crate::prompt::{ask_yes, has_terminal};
 use crate::running_calls;
 
@@ -404,7 +406,7 @@ impl NodeNames {
 }
 
 /// A line for each member.
-pub fn members_in_words(status: &ClusterStatus) -> String {
+fn members_in_words(status: &ClusterStatus) -> String {
     let has_zones = status.members.iter().any(|member| member.zone.is_some());
     let has_labels = status.members.iter().any(|member| !member.labels.is_empty());
     let mut headings = vec![
@@ -442,30 +444,34 @@ pub fn members_in_words(status: &ClusterStatus) -> String {
     table.or("no members")
 }
 
-/// The state of the log and the epoch, in two lines.
-pub fn log_in_words(status: &ClusterStatus) -> String {
+/// One line for a healthy cluster. A recovery also needs the position of the log, and an upgrade the format.
+pub fn cluster_in_words(status: &ClusterStatus) -> String {
     let leader = status.members.iter().find(|member| member.is_leader);
     let leader = leader.map_or_else(
         || "no leader".to_owned(),
         |leader| format!("led by {}", leader.member.name),
     );
-    let log = &status.log;
+    let up = status
+        .members
+        .iter()
+        .filter(|known| known.member.state != MemberState::Down);
     let mut text = format!(
-        "cluster  epoch {}, {leader}{}\n",
-        status.epoch,
-        if status.has_quorum {
-            ""
-        } else {
-            ", no quorum: writes are refused"
-        },
+        "cluster  {} of {} up, {leader}",
+        up.count(),
+        counted(status.members.len() as u64, "node")
     );
-    let _ = writeln!(
-        text,
-        "log      term {}, last entry {}, applied {}, snapshot at {}",
-        log.term, log.last, log.applied, log.snapshot
-    );
-    let _ = writeln!(text, "format   {}", format_in_words(status));
-    text
+    if !status.has_quorum {
+        let log = &status.log;
+        let _ = write!(
+            text,
+            ", no quorum: writes are refused\nlog      term {}, last entry {}",
+            log.term, log.last
+        );
+    }
+    if !status.outdated_members.is_empty() {
+        let _ = write!(text, "\nformat   {}", format_in_words(status));
+    }
+    text + "\n"
 }
 
 /// The format of the cluster, and the members that prevent a newer one.
@@ -474,9 +480,6 @@ fn format_in_words(status: &ClusterStatus) -> String {
     let outdated: Vec<String> = outdated
         .map(|member| format!("{} ({})", member.name, member.version))
         .collect();
-    if outdated.is_empty() {
-        return status.format.to_string();
-    }
     format!(
         "{}; format {} after the upgrade of {}",
         status.format,

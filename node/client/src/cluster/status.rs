@@ -4,10 +4,10 @@ use std::{collections::BTreeSet, fmt::Write, process::ExitCode};
 
 use serde_json::json;
 use troupe_protocol::{
-    api::{CertificateStatus, NodeStatus, Severity},
+    api::{CertificateStatus, NodeStatus, Severity, WarningScope},
     cluster::ClusterStatus,
     console::Attention,
-    routing::{IndexProgress, ModelState, ModelStatus, PlannerKind},
+    routing::{IndexProgress, ModelState, ModelStatus},
     server::StatusCounts,
 };
 
@@ -15,7 +15,7 @@ use super::node;
 use crate::assistant::offer::{FETCH, commands_in};
 use crate::client::Client;
 use crate::error::CliError;
-use crate::output::{Output, counted, duration};
+use crate::output::{Output, counted, duration, in_one_line};
 
 pub async fn run(client: &Client, output: Output) -> Result<ExitCode, CliError> {
     let mut status = client.get(&["status"], &[]).await?;
@@ -41,38 +41,28 @@ pub async fn run(client: &Client, output: Output) -> Result<ExitCode, CliError> 
 
 fn in_words(status: NodeStatus, cluster: &ClusterStatus, warnings: &[Attention]) -> String {
     let is_model_missing = status.model.state == ModelState::Missing;
-    let is_shown = |found: &&Attention| !(is_model_missing && found.warning.code == "model_absent");
-    let (notes, urgent): (Vec<&Attention>, Vec<&Attention>) = warnings
+    let (mut notes, urgent): (Vec<&Attention>, Vec<&Attention>) = warnings
         .iter()
-        .filter(is_shown)
         .partition(|found| found.warning.severity == Severity::Info);
+    notes.retain(|found| !(is_model_missing && found.warning.code == "model_absent"));
+    // These belong to `troupe user show`.
+    notes.retain(|found| found.warning.scope != WarningScope::Client);
     let mut text = attention_in_words(&status, cluster, &urgent);
-    let actors = status.actors;
     let _ = writeln!(
         text,
-        "\nnode     {} {} ({}), version {}, up {}",
+        "\nnode     {} ({}), version {}, up {}",
         status.node_name,
-        status.node_id,
         if status.ready { "ready" } else { "not ready" },
         status.version,
         duration(status.uptime_ms),
     );
+    text.push_str(&node::cluster_in_words(cluster));
     let _ = writeln!(
         text,
         "servers  {}",
         servers_in_words(status.servers, status.servers_failing)
     );
-    let _ = writeln!(text, "calls    {} running", status.calls_in_flight);
-    let _ = writeln!(
-        text,
-        "actors   {}: {} busy, {} suspended, {} restarting; {}, {}",
-        actors.total,
-        actors.busy,
-        actors.suspended,
-        actors.restarting,
-        counted(actors.restarts.into(), "restart"),
-        counted(status.dead_letters, "dead letter")
-    );
+    let _ = writeln!(text, "tools    {}", index_in_words(status.index));
     let models = [
         ("semantic search", &status.model),
         ("speech recognition", &status.hearing),
@@ -80,24 +70,12 @@ fn in_words(status: NodeStatus, cluster: &ClusterStatus, warnings: &[Attention])
         ("text in images", &status.reading),
     ];
     for (purpose, model) in models {
-        let _ = match model.state {
-            ModelState::Missing => writeln!(text, "model    {purpose}: missing"),
-            state => writeln!(text, "model    {purpose}: {state} ({})", model.detail),
-        };
+        if model.state == ModelState::Failed {
+            let _ = writeln!(text, "model    {purpose}: {} ({})", model.state, model.detail);
+        }
     }
     if let Some(certificate) = &status.certificate {
         let _ = writeln!(text, "tls      {}", certificate_in_words(certificate));
-    }
-    let planner = match status.planner {
-        PlannerKind::Rules => "phrasebook",
-        PlannerKind::Endpoint => "connected language model",
-        PlannerKind::Embedded => "language model in the node",
-    };
-    let _ = writeln!(text, "answers  from the {planner}");
-    let _ = writeln!(text, "tools    {}", index_in_words(status.index));
-    text.push_str(&node::log_in_words(cluster));
-    if cluster.members.len() > 1 {
-        text.push_str(&node::members_in_words(cluster));
     }
     for found in notes {
         text.push_str(&warning_in_words(found, cluster));
@@ -119,17 +97,19 @@ fn in_words(status: NodeStatus, cluster: &ClusterStatus, warnings: &[Attention])
 
 /// A failing server counts only as failing.
 fn servers_in_words(servers: StatusCounts, failing: StatusCounts) -> String {
-    let online = servers.online.saturating_sub(failing.online);
-    let degraded = servers.degraded.saturating_sub(failing.degraded);
-    let testing = servers.testing.saturating_sub(failing.testing);
-    let failing = match failing.total {
-        0 => String::new(),
-        count => format!(" {count} failing,"),
-    };
-    format!(
-        "{}: {online} online,{failing} {degraded} degraded, {} offline, {testing} testing, {} disabled",
-        servers.total, servers.offline, servers.disabled
-    )
+    let mut text = format!("{} online", servers.online.saturating_sub(failing.online));
+    for (count, state) in [
+        (failing.total, "failing"),
+        (servers.degraded.saturating_sub(failing.degraded), "degraded"),
+        (servers.offline, "offline"),
+        (servers.testing.saturating_sub(failing.testing), "testing"),
+        (servers.disabled, "disabled"),
+    ] {
+        if count > 0 {
+            let _ = write!(text, ", {count} {state}");
+        }
+    }
+    text
 }
 
 /// What needs attention, or one line that nothing does. Mere information comes at the end of the status.
@@ -163,15 +143,28 @@ fn warning_in_words(found: &Attention, cluster: &ClusterStatus) -> String {
     let place = member
         .map(|known| format!("{}: ", known.member.name))
         .unwrap_or_default();
-    let subject = if let Some(id) = &found.id {
-        format!("; to end the warning, run `troupe warning dismiss {id}`")
-    } else if warning.text.starts_with(&warning.subject) {
-        String::new()
-    } else {
-        format!(" ({})", warning.subject)
-    };
-    let severity = warning.severity.to_string();
-    format!("{severity:<8} {place}{}{subject}\n", warning.text)
+    let mut lines = vec![match (warning.title.as_str(), warning.subject.as_str()) {
+        // A node of release 0.4.
+        ("", "") => format!("{place}{}", warning.text),
+        ("", subject) => format!("{place}{} ({subject})", warning.text),
+        (title, _) => format!("{place}{title}: {}", in_one_line(&warning.reason)),
+    }];
+    if let Some(remedy) = &warning.remedy {
+        lines.push(format!("{}: {}", remedy.label, remedy.advice));
+    }
+    match (&warning.waits_for, &found.id) {
+        (Some(event), Some(id)) => lines.push(format!(
+            "Waits for {event}; `troupe warning dismiss {id}` ends it now"
+        )),
+        (Some(event), None) => lines.push(format!("Waits for {event}")),
+        (None, Some(id)) => lines.push(format!("`troupe warning dismiss {id}` ends it")),
+        (None, None) => {}
+    }
+    format!(
+        "{:<8} {}\n",
+        warning.severity.to_string(),
+        lines.join("\n         ")
+    )
 }
 
 /// How to install missing models.

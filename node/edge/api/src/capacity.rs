@@ -1,6 +1,6 @@
 //! How much of each limit is used.
 
-use troupe_protocol::api::{Severity, Warning};
+use troupe_protocol::api::{Remedy, Warning, WarningScope};
 
 use crate::state::ApiState;
 
@@ -68,30 +68,41 @@ impl Usage {
             limit,
             server,
         } = self;
-        let text = || match resource {
-            "active_conversations" => format!(
-                "this node has {used} of at most {limit} active conversations, and refuses more at the limit; raise \
-                 conversation.active_max, or add a node"
+        if used * 100 < limit * WARNING_PERCENT {
+            return None;
+        }
+        let (reason, advice) = match resource {
+            "active_conversations" => (
+                format!(
+                    "this node has {used} of at most {limit} active conversations, and refuses more at the limit"
+                ),
+                "raise conversation.active_max, or add a node".to_owned(),
             ),
-            "mcp_sessions" => format!(
-                "this node has {used} of at most {limit} MCP sessions, and ends some at the limit; raise \
-                 mcp.sessions_max, or add a node"
+            "mcp_sessions" => (
+                format!("this node has {used} of at most {limit} MCP sessions, and ends some at the limit"),
+                "raise mcp.sessions_max, or add a node".to_owned(),
             ),
-            "server_connections" => format!(
-                "this node has {used} of at most {limit} connections to server {server}, and closes idle ones \
-                 or refuses calls at the limit; raise upstream.connections_per_server_max"
+            "server_connections" => (
+                format!(
+                    "this node has {used} of at most {limit} connections to server {server}, and closes idle ones \
+                     or refuses calls at the limit"
+                ),
+                "raise upstream.connections_per_server_max".to_owned(),
             ),
-            _ => format!(
-                "the cluster has {used} of at most {limit} {}, and takes no more at the limit; raise \
-                 capacity.{resource}_max on all nodes",
-                resource.replace('_', " ")
+            _ => (
+                format!(
+                    "the cluster has {used} of at most {limit} {}, and takes no more at the limit",
+                    resource.replace('_', " ")
+                ),
+                format!("raise capacity.{resource}_max on all nodes"),
             ),
         };
-        (used * 100 >= limit * WARNING_PERCENT).then(|| Warning {
-            code: Warning::CAPACITY_ALMOST_USED.to_owned(),
-            severity: Severity::Warning,
-            text: text(),
-            subject: String::new(),
-        })
+        let warning = Warning::new(
+            Warning::CAPACITY_ALMOST_USED,
+            WarningScope::Node,
+            "Capacity is almost used",
+            reason,
+        );
+        Some(warning.with_remedy(Remedy::manual("Raise the maximum", advice)))
     }
 }

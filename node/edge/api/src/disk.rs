@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use troupe_protocol::api::{Severity, Warning};
+use troupe_protocol::api::{Remedy, Warning, WarningScope};
 
 /// More free space is never a reason for a warning. The alert `TroupeDiskAlmostFull` has the same limits.
 const LOW_BYTES_MAX: u64 = 2_000_000_000;
@@ -27,15 +27,13 @@ impl DiskSpace {
 
     pub fn warning(self) -> Option<Warning> {
         let [free_mb, size_mb] = [self.free_bytes, self.size_bytes].map(|bytes| bytes / 1_000_000);
-        (self.free_bytes < LOW_BYTES_MAX.min(self.size_bytes / 10)).then(|| Warning {
-            code: Warning::DISK_ALMOST_FULL.to_owned(),
-            severity: Severity::Warning,
-            text: format!(
+        (self.free_bytes < LOW_BYTES_MAX.min(self.size_bytes / 10)).then(|| {
+let reason = format!(
                 "the disk of the data folder has only {free_mb} MB of {size_mb} MB free, and the node refuses changes \
-                 when the disk is full; free disk space, or enlarge the disk"
-            ),
-            subject: String::new(),
-        })
+                 when the disk is full");
+let remedy = Remedy::manual("Free disk space", "remove other files from the disk, or enlarge it");
+Warning::new(Warning::DISK_ALMOST_FULL, WarningScope::Node, "The disk is almost full", reason).with_remedy(remedy)
+})
     }
 }
 

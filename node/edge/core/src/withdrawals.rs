@@ -11,7 +11,7 @@ use axum::{
 use http::{HeaderValue, Method};
 use troupe_cluster::with_unconfirmed_nodes;
 use troupe_protocol::{
-    api::{Severity, UNCONFIRMED_NODES_HEADER, Warning},
+    api::{Remedy, Severity, UNCONFIRMED_NODES_HEADER, Warning, WarningScope},
     error::Code,
 };
 
@@ -48,14 +48,18 @@ pub fn refusal() -> ApiError {
 
 /// The warning in the status of a node that is out of date.
 pub fn warning(state: &EdgeState) -> Option<Warning> {
-    state.cluster.is_out_of_date().then(|| Warning {
-        code: "out_of_date".to_owned(),
-        severity: Severity::Error,
-        text: format!(
-            "{OUT_OF_DATE} and refuses keys, sessions and tokens; start the missing nodes or, if they are lost, \
-             stop this node and run `troupe node recover`"
-        ),
-        subject: String::new(),
+    state.cluster.is_out_of_date().then(|| {
+        let reason = format!("{OUT_OF_DATE} and refuses keys, sessions and tokens");
+        let advice =
+            "start the missing nodes or, if they are lost, stop this node and run `troupe node recover`";
+        Warning::new(
+            "out_of_date",
+            WarningScope::Cluster,
+            "All callers are refused",
+            reason,
+        )
+        .with_severity(Severity::Error)
+        .with_remedy(Remedy::manual("Start nodes", advice))
     })
 }
 

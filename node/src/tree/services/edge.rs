@@ -15,7 +15,7 @@ use troupe_edge::certificates::{self, CertificateFiles, CertificateStore};
 use troupe_edge::port::{Pages, Port, actor::Edge, listener::ConnectionLimits, peers};
 use troupe_edge::{EdgeState, audited::LoggedReads, state::Handles};
 use troupe_edge_api::rest::{personal_data, setup};
-use troupe_edge_api::status::{UNENCRYPTED, offer_to_history, own_warnings};
+use troupe_edge_api::status::{offer_to_history, own_warnings, serve_withdrawals, unencrypted_warning};
 use troupe_edge_api::{ApiContext, ApiState, LiveChannels, live};
 use troupe_edge_mcp::McpState;
 use troupe_edge_openai::{Budgets, OpenAiContext, OpenAiState};
@@ -245,7 +245,7 @@ fn certificates(
         ));
     }
     if config.edge.is_unencrypted() && in_use.is_none() {
-        tracing::warn!(listen = %config.edge.listen, "{UNENCRYPTED}");
+        tracing::warn!(listen = %config.edge.listen, "{}", unencrypted_warning().text);
     }
     Ok(in_use)
 }
@@ -270,6 +270,7 @@ fn issuers(
 
 fn events_child(state: &ApiState, path: ActorPath, generation: Generation) -> ChildSpec {
     offer_to_history(state);
+    serve_withdrawals(state);
     let node = state.clone();
     let sources = EventSources {
         registry: state.registry.clone(),

@@ -23,6 +23,8 @@ use cases::{Case, Warns};
 
 /// More than a warning needs.
 const TIMES: u64 = 6;
+/// The errors of one caller that accuse a tool.
+const TOOL_ERRORS: u64 = 20;
 const WITHIN: Duration = Duration::from_secs(60);
 
 #[test]
@@ -125,12 +127,13 @@ async fn wait_failing(node: &Node, name: &str) {
 async fn provoke(node: &Node, api: &Api, case: &Case) {
     let code = case.cause.map(|code| code.to_string());
     let says = case.says.or(code.as_deref()).expect("a text or a code");
+    let times = if case.cause.is_some() { TIMES } else { TOOL_ERRORS };
     let (mut sent, mut ended) = (0_u64, 0);
     eventually(&format!("{says} for {}", case.client), WITHIN, async || {
         let answer = Answer::of((case.request)(api)).await;
         sent += 1;
         ended += u64::from(answer.text.contains(says));
-        (ended == TIMES).then_some(())
+        (ended == times).then_some(())
     })
     .await;
     // The message of the mock's tool is its argument, which is masked.
@@ -141,7 +144,7 @@ async fn provoke(node: &Node, api: &Api, case: &Case) {
         async || {
             let history = history(node, &format!("client={}", case.client)).await;
             let is_whole = case.client == UNKNOWN_CLIENT || history["total"]["calls"] == sent;
-            (with_error(&history, error) == TIMES && is_whole).then_some(())
+            (with_error(&history, error) == times && is_whole).then_some(())
         },
     )
     .await;

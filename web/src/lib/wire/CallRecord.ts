@@ -81,7 +81,7 @@ approved_by?: string,
  */
 guards?: Array<string>, 
 /**
- * Start of the server's error message, with sensitive data and the call's arguments masked.
+ * Start of the server's error message or of the reason for a lost call, with sensitive data and the call's arguments masked.
  */
 error?: string, 
 /**
@@ -91,4 +91,8 @@ interrupted_by?: string,
 /**
  * What refused the call, or ended it while it ran.
  */
-decided_by?: Decider, };
+decided_by?: Decider, 
+/**
+ * HTTP status with which the server rejected the call.
+ */
+http_status?: number, };

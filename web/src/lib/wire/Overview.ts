@@ -16,6 +16,6 @@ nodes: Array<NodeOverview>,
  */
 servers: Array<ServerPlace>, 
 /**
- * The warnings of all nodes, most severe first; at most 100.
+ * The warnings of all nodes, most harmful first; at most 100.
  */
 warnings: Array<Attention>, };

@@ -54,6 +54,10 @@ placement?: ServerPlacement,
  */
 sharing_note?: string, 
 /**
+ * The same without the option.
+ */
+sharing_effect?: string, 
+/**
  * In the response to a change: the number of personal accounts that were given for the former origin or program.
  */
 accounts_disconnected?: number, 

@@ -111,14 +111,24 @@ pub struct FinishedCall {
     pub approved_by: Option<String>,
     /// What guards did or found.
     pub guards: Vec<String>,
-    /// The start of the server's error message, masked.
-    pub error: Option<String>,
+    pub cause: CallCause,
     /// The node that failed during the call.
     pub interrupted_by: Option<NodeId>,
     pub correlation_id: Option<CorrelationId>,
     pub began_at: Timestamp,
     pub duration: Duration,
     pub outcome: CallOutcome,
+}
+
+/// Why a call has no result, beyond its error code.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct CallCause {
+    /// The start of the server's error message, masked.
+    pub message: Option<String>,
+    /// The status with which the server has rejected the call.
+    pub http_status: Option<u16>,
+    /// Whether a limit has refused the call, and admits calls again soon.
+    pub is_throttled: bool,
 }
 
 /// The end of a request of which the gate has no open record. Callers choose none of its names.

@@ -50,6 +50,8 @@ struct Line<'a> {
     interrupted_by: Option<NodeId>,
     #[serde(skip_serializing_if = "Option::is_none")]
     decided_by: Option<&'a Decider>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    http_status: Option<u16>,
 }
 
 /// Adds the line of a call that went through this node.
@@ -84,9 +86,10 @@ pub(super) fn write_line(lines: &mut Vec<u8>, id: CallRecordId, node: NodeId, ca
         arguments_hash: hash,
         approved_by: call.approved_by.as_deref(),
         guards: &call.guards,
-        error: call.error.as_deref(),
+        error: call.cause.message.as_deref(),
         interrupted_by: call.interrupted_by,
         decided_by: call.decided_by.as_deref(),
+        http_status: call.cause.http_status,
     };
     let length = lines.len();
     match serde_json::to_writer(&mut *lines, &line) {

@@ -34,7 +34,10 @@ pub fn decider_of(record: &CallRecord) -> Option<Decider> {
 pub fn sentence_of(record: &CallRecord) -> String {
     let code = code_of(record);
     let reason = decider_of(record).map(|decider| decider.reason);
-    let cause = reason.or_else(|| code.map(cause_of));
+    let rejection = record
+        .http_status
+        .map(|status| format!("the server returned HTTP {status}"));
+    let cause = reason.or(rejection).or_else(|| code.map(cause_of));
     match (record.outcome, cause) {
         (CallRecordOutcome::Answered, Some(cause)) => format!("The server answered the call; {cause}."),
         (CallRecordOutcome::Answered, None) => "The server answered the call.".to_owned(),
@@ -52,7 +55,10 @@ pub fn sentence_of(record: &CallRecord) -> String {
             "The outcome is unknown, because the node that ran the call failed; check at the server whether the call took effect."
                 .to_owned()
         }
-        (CallRecordOutcome::Lost, Some(cause)) => format!("The caller got no result, because {cause}."),
+        (CallRecordOutcome::Lost, Some(cause)) => match &record.error {
+            Some(error) => format!("The caller got no result, because {cause}: \"{error}\"."),
+            None => format!("The caller got no result, because {cause}."),
+        },
         (CallRecordOutcome::Lost, None) => "The caller got no result.".to_owned(),
     }
 }

@@ -105,7 +105,7 @@ fn call(who: &str, name: &str, outcome: CallOutcome) -> FinishedCall {
         decided_by: None,
         approved_by: None,
         guards: Vec::new(),
-        error: None,
+        cause: crate::CallCause::default(),
         interrupted_by: None,
         correlation_id: None,
         began_at: jiff::Timestamp::now().into(),

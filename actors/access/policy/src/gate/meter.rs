@@ -327,7 +327,7 @@ mod tests {
             decided_by: None,
             approved_by: None,
             guards: Vec::new(),
-            error: None,
+            cause: crate::CallCause::default(),
             interrupted_by: None,
             correlation_id: None,
             began_at: jiff::Timestamp::now().into(),

@@ -34,7 +34,7 @@ use troupe_protocol::mcp::{Descriptor, ListKind, method};
 use troupe_protocol::server::ServerName;
 
 use crate::approvals::ApprovalsHandle;
-use crate::call::recorder::{CallOutcome, CallRecorder};
+use crate::call::recorder::CallRecorder;
 use crate::call::{ApprovalNeeded, CallContext};
 use crate::guards::GuardsHandle;
 use crate::rules::action::{Action, Arguments};
@@ -289,7 +289,7 @@ impl CallGate {
         let refuse = |rule, decider, refused: CallRefused| {
             if let Some(mut record) = record(rule) {
                 record.decided_by(decider);
-                record.end(CallOutcome::Refused(refused.code()));
+                record.refuse(&refused);
             }
             Err(refused)
         };

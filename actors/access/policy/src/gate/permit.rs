@@ -2,6 +2,7 @@
 
 use std::fmt;
 use std::sync::{Arc, LazyLock};
+use std::time::Duration;
 
 use memchr::memmem::Finder;
 use serde_json::value::RawValue;
@@ -17,10 +18,12 @@ use troupe_protocol::time::Timestamp;
 use super::CallRefused;
 use super::limit_check::LimitPermit;
 use super::meter::CallMeter;
-use crate::call::recorder::{CallOutcome, CallRecorder, FinishedCall, RunningId};
+use crate::call::recorder::{CallCause, CallOutcome, CallRecorder, FinishedCall, RunningId};
 
 /// The recorded error of a server that refuses a call because of its own limit.
 const TOO_MANY_REQUESTS: &str = "HTTP 429 (too many requests); the call did not run";
+/// A limit that makes its caller wait longer locks the caller out.
+const THROTTLED_FOR_MAX: Duration = Duration::from_secs(15 * 60);
 /// The member of a tool's result that says whether the tool failed.
 const IS_ERROR: &str = "isError";
 static IS_ERROR_FINDER: LazyLock<Finder<'static>> = LazyLock::new(|| Finder::new(IS_ERROR));
@@ -55,7 +58,7 @@ impl CallPermit {
                 self.decided_by(limited.decider.clone());
                 let refused = CallRefused::Limited(limited);
                 if let Some(record) = self.record.take() {
-                    record.end(CallOutcome::Refused(refused.code()));
+                    record.refuse(&refused);
                 }
                 return Err(refused);
             }
@@ -121,21 +124,23 @@ impl CallPermit {
         }
     }
 
-    /// Notes in the record the server's error message.
-    pub fn note_error(&mut self, message: Option<String>) {
-        if let Some(call) = self.record.as_mut().and_then(|record| record.call.as_mut()) {
-            call.error = message;
+    /// Notes in the record why the request has failed.
+    pub fn note_cause(&mut self, cause: CallCause) {
+        if let Some(record) = &mut self.record {
+            record.note_cause(cause);
         }
     }
 
     /// The request has ended like this.
     pub fn finish(mut self, reply: &Result<RawReply, UpstreamError>) {
-        if reply.as_ref().is_err_and(UpstreamError::is_too_many_requests) {
-            self.note_error(Some(TOO_MANY_REQUESTS.to_owned()));
-        }
-        let Some(record) = self.record.take() else {
+        let Some(mut record) = self.record.take() else {
             return;
         };
+        if reply.as_ref().is_err_and(UpstreamError::is_too_many_requests)
+            && let Some(call) = &mut record.call
+        {
+            call.cause.message = Some(TOO_MANY_REQUESTS.to_owned());
+        }
         record.end(match reply {
             Ok(reply) if is_server_error(reply) => CallOutcome::ServerError,
             // Every result of MCP is an object.
@@ -235,6 +240,19 @@ impl OpenRecord {
         }
     }
 
+    pub fn note_cause(&mut self, cause: CallCause) {
+        if let Some(call) = &mut self.call {
+            call.cause = cause;
+        }
+    }
+
+    pub fn refuse(mut self, refused: &CallRefused) {
+        if let (Some(call), CallRefused::Limited(limited)) = (&mut self.call, refused) {
+            call.cause.is_throttled = limited.after <= THROTTLED_FOR_MAX;
+        }
+        self.end(CallOutcome::Refused(refused.code()));
+    }
+
     pub fn end(mut self, outcome: CallOutcome) {
         if let Some(call) = &mut self.call {
             call.outcome = outcome;
@@ -293,7 +311,7 @@ mod tests {
             decided_by: None,
             approved_by: None,
             guards: Vec::new(),
-            error: None,
+            cause: CallCause::default(),
             interrupted_by: None,
             correlation_id: None,
             began_at: Timestamp::from_unix_ms(began_ms),

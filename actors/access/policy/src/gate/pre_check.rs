@@ -19,7 +19,9 @@ impl CallGate {
         let name = context.name();
         let tool = name.as_deref().filter(|_| context.is_tool_call());
         let refuse = |rule, decider, refused: CallRefused| {
-            self.record_refusal(context, rule, refused.code(), Vec::new(), decider);
+            if let Some(record) = self.open_refused(context, rule, refused.code(), decider) {
+                record.refuse(&refused);
+            }
             refused
         };
         let decision = self

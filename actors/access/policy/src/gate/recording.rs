@@ -13,7 +13,7 @@ use super::meter::CallMeter;
 use super::permit::OpenRecord;
 use super::{CallGate, early};
 use crate::call::CallContext;
-use crate::call::recorder::{CallOutcome, FinishedCall};
+use crate::call::recorder::{CallCause, CallOutcome, FinishedCall};
 use crate::rules::caller::Caller;
 use crate::rules::handle::PolicyHandle;
 
@@ -87,7 +87,7 @@ impl CallGate {
             decided_by: None,
             approved_by: context.approved.map(|approved| approved.by.clone()),
             guards: Vec::new(),
-            error: None,
+            cause: CallCause::default(),
             interrupted_by: None,
             correlation_id: troupe_runtime::trace::current().map(|context| context.correlation_id),
             began_at: jiff::Timestamp::now().into(),
@@ -105,13 +105,19 @@ impl CallGate {
 
     /// Counts and records a call whose server could not be connected to. The result is the call's method; nothing for other
     /// requests.
-    pub fn record_unsent(&self, context: &CallContext<'_>, code: Code) -> Option<&'static str> {
-        self.open_unsent(context, None)?.end(CallOutcome::Failed(code));
+    pub fn record_unsent(
+        &self,
+        context: &CallContext<'_>,
+        code: Code,
+        cause: CallCause,
+    ) -> Option<&'static str> {
+        let mut record = self.open_unsent(context, None)?;
+        record.note_cause(cause);
+        record.end(CallOutcome::Failed(code));
         context.counted_as()
     }
 
-    /// Records a request that was refused before it entered. Arguments that a guard refuses or has not checked are left out, except
-    /// for calls that access rules deny.
+    /// Records a request that was refused before it entered.
     pub fn record_refusal(
         &self,
         context: &CallContext<'_>,
@@ -120,17 +126,29 @@ impl CallGate {
         guards: Vec<String>,
         decider: Option<Box<Decider>>,
     ) {
-        if let Some(mut record) = self.open_unsent(context, rule) {
-            if matches!(
-                code,
-                Code::GuardRefused | Code::ArgumentsInvalid | Code::LimitReached
-            ) {
-                record.forget_params();
-            }
+        if let Some(mut record) = self.open_refused(context, rule, code, decider) {
             record.note(guards);
-            record.decided_by(decider);
             record.end(CallOutcome::Refused(code));
         }
+    }
+
+    /// Arguments that a guard refuses or has not checked are left out, except for calls that access rules deny.
+    pub(super) fn open_refused(
+        &self,
+        context: &CallContext<'_>,
+        rule: Option<RuleId>,
+        code: Code,
+        decider: Option<Box<Decider>>,
+    ) -> Option<OpenRecord> {
+        let mut record = self.open_unsent(context, rule)?;
+        if matches!(
+            code,
+            Code::GuardRefused | Code::ArgumentsInvalid | Code::LimitReached
+        ) {
+            record.forget_params();
+        }
+        record.decided_by(decider);
+        Some(record)
     }
 }
 

@@ -24,7 +24,10 @@ fn history() -> (HistoryHandle, TempDir) {
     let history = HistoryHandle::new(&store, alone(), None, ErrorMessages::Operator);
     let mut offers = Offers::new();
     for entry in Code::TABLE {
-        let mut offer = Offer::default();
+        let mut offer = Offer {
+            has_held_tools: true,
+            ..Offer::default()
+        };
         offer.tools.insert("order".to_owned());
         offers.insert(entry.code.to_string(), offer);
     }

@@ -1,223 +1,233 @@
-//! When a tool or server fails.
+//! When a tool or server fails. Whose fault a failure is decides how much evidence it takes.
 //!
-//! | Begins with | Ends with |
-//! | --- | --- |
-//! | a run: the last 5 calls failed | one success |
-//! | a share: at least 5 calls and 20 % failed in five minutes | a whole trail of successes |
-//!
-//! A run that keeps coming back ends as a share does.
-
-use std::collections::BTreeSet;
+//! | Failures | Begin a warning | Which ends with |
+//! | --- | --- | --- |
+//! | faults of the server | 5 in a row | one response |
+//! | | 5 among the last 20 calls, within five minutes | a whole trail without one |
+//! | errors of a tool | 20 in a row, or 5 in a row from 3 callers | one success |
+//! | cancellations | 5 in a row, while the tool answers nobody | one response |
 
 use serde::{Deserialize, Serialize};
-use troupe_policy::OTHER;
+use troupe_protocol::call_record::CallRecordOutcome;
+use troupe_protocol::error::Code;
 
-use super::seen::{Seen, those};
-use super::{BAD_CALLS_MIN, DAY_US, Judge, KEPT_US, MINUTE_US, Offer, RECENT_US, State, Trouble, Troubles};
+use super::seen::those;
+use super::{BAD_CALLS_MIN, DAY_US, Judge, MINUTE_US, Offer, RECENT_US, State, Trouble, Troubles};
+use crate::history::cause::{CallClass, RowCause};
 use crate::history::counting::TRAIL_CALLS_MAX;
-use crate::history::trail::{Calls, Kind, SECOND_US, Subject, bad, has_share, ranked, total};
+use crate::history::trail::{Calls, Kind, SECOND_US, Subject, ranked, total};
 
-const FAILED_PERCENT_MIN: u64 = 20;
-/// A run counts once there was no success for so long. Successes at other nodes arrive sooner, and so does the one that ends a chance
-/// run of a busy tool.
+/// Fewer callers may all have made a mistake.
+const CALLERS_MIN: usize = 3;
+/// Failures in a row count once there was no success for so long, because the next success may still be at another node.
 const SETTLED_US: i64 = 10 * SECOND_US;
-/// So many failures in a row turn a share into a run.
-const LONG_RUN_CALLS: u64 = 10;
-/// With more calls in a minute, a trail of successes may be luck.
-const BUSY_MINUTE_CALLS: u64 = 40;
-
-/// So many other calls tell which share of failures is normal here.
-const NORMAL_CALLS_MIN: u64 = 500;
-/// A larger share is never normal.
-const NORMAL_PERCENT_MAX: u64 = 10;
-/// Chance can explain so many times the normal number of failures, but no more than [`CHANCE_CALLS_MAX`].
-const CHANCE_FACTOR: u64 = 8;
-const CHANCE_CALLS_MAX: u64 = 15;
 
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct Failing {
     pub since_us: i64,
+    /// Whether the failures came in a row.
     pub is_run: bool,
-    /// The main error at the start.
+    /// The outcome, a space and the text of the main [`RowCause`].
     pub cause: String,
-    /// The run, or else the trail.
+    /// The failures in a row, or else the trail.
     pub calls: Vec<Calls>,
-    /// The calls of the last minutes.
-    #[serde(skip)]
-    pub recent: Vec<Calls>,
 }
 
-pub fn many_failed(calls: &[Calls]) -> bool {
-    bad(calls) >= BAD_CALLS_MIN && has_share(calls, FAILED_PERCENT_MIN)
-}
-
-/// The cluster's last minutes, without the tools that have a warning.
-#[derive(Default)]
-pub struct Background {
-    calls: u64,
-    failed: u64,
-    /// The steps with too many rows, in which successes have lost the name of their tool.
-    crowded_us: BTreeSet<i64>,
-}
-
-impl Background {
-    pub fn of(judge: &Judge<'_>) -> Self {
-        let tools = judge.steps.0.iter().filter(|(tool, _)| tool.kind == Kind::Tool);
-        let times = tools
-            .clone()
-            .flat_map(|(_, steps)| steps)
-            .map(|calls| calls.at_us);
-        let (last_us, mut background) = (times.max().unwrap_or(0), Self::default());
-        for (tool, steps) in tools {
-            if tool.name == OTHER {
-                background
-                    .crowded_us
-                    .extend(steps.iter().map(|calls| calls.at_us));
-            }
-            if !judge.stored.get(tool).is_some_and(Trouble::is_open) {
-                let recent = those(steps, |calls| last_us - calls.at_us < RECENT_US);
-                background.calls += total(&recent);
-                background.failed += bad(&recent);
-            }
-        }
-        background
+impl Failing {
+    pub fn main_cause(&self) -> RowCause<'_> {
+        let (outcome, text) = self.cause.split_once(' ').unwrap_or_default();
+        RowCause::decode(outcome.parse().unwrap_or(CallRecordOutcome::Lost), text)
     }
 
-    /// How many of these calls may fail by chance. Where a few per cent of all calls fail, some tool always has five failures in 25.
-    fn by_chance(&self, own: &[Calls]) -> u64 {
-        let calls = self.calls.saturating_sub(total(own));
-        let failed = self.failed.saturating_sub(bad(own));
-        if calls < NORMAL_CALLS_MIN || failed * 100 > calls * NORMAL_PERCENT_MAX {
-            return 0;
+    pub fn failures(&self) -> Vec<Calls> {
+        if self.is_run {
+            self.calls.clone()
+        } else {
+            of_class(&self.calls, CallClass::ServerFault)
         }
-        CHANCE_CALLS_MAX.min(CHANCE_FACTOR * total(own) * failed / calls)
+    }
+
+    /// Whether somebody has changed or restarted the server since the last failure.
+    pub fn precedes_change(&self, offer: &Offer) -> bool {
+        self.failures().iter().all(|call| call.at_us < offer.changed_us)
     }
 }
 
 impl Judge<'_> {
-    pub(super) fn of_tool(
-        &self,
-        tool: &Subject,
-        before: &Trouble,
-        offer: &Offer,
-        background: &Background,
-    ) -> Trouble {
-        let mut seen = self.seen(tool, before, offer.since_us, |_| true);
-        seen.steps
-            .retain(|calls| !background.crowded_us.contains(&calls.at_us));
-        match &before.state {
-            State::Failing(failing) => self.continued(before, failing, &seen),
-            _ => self.begun(before, seen, background),
-        }
+    pub(super) fn of_tool(&self, tool: &Subject, before: &Trouble, offer: &Offer) -> Trouble {
+        let trail = self
+            .seen(tool, before, offer.since_us, |call| is_relevant(call, offer))
+            .trail;
+        let run = faults_in_a_row(&trail)
+            .or_else(|| errors_in_a_row(&trail, offer))
+            .or_else(|| unanswered_calls(&trail));
+        self.of_failures(tool, before, offer, &trail, run)
     }
 
-    /// A server answers for the failures that no warning of a tool explains, or has explained.
+    /// A server answers for its faults that no warning of a tool explains, or has explained.
     pub(super) fn of_server(
         &self,
         server: &Subject,
-        mut before: Trouble,
+        before: &Trouble,
         offer: &Offer,
-        background: &Background,
         tools: &Troubles,
     ) -> Trouble {
-        let counts = |calls: &Calls| {
-            let tool = || tools.get(&Subject::new(Kind::Tool, &server.scope, &calls.series.tool));
-            !calls.is_bad() || tool().is_none_or(|tool| !tool.is_open() && calls.at_us > tool.ended_us)
+        let is_explained = |call: &Calls| {
+            let tool = tools.get(&Subject::new(Kind::Tool, &server.scope, &call.series.tool));
+            call.is_bad() && tool.is_some_and(|tool| tool.is_open() || call.at_us <= tool.ended_us)
         };
-        if !before.evidence().iter().all(counts) {
-            before = before.with(State::Suspect(those(before.evidence(), counts)));
-        }
-        let seen = self.seen(server, &before, offer.since_us, counts);
-        let failed_tools = ranked(&seen.trail, |call| call.series.tool.clone());
-        match (&before.state, failed_tools.as_slice()) {
-            (State::Failing(failing), _) => self.continued(&before, failing, &seen),
-            (_, [(tool, _)]) if offer.has_tool(tool) => self.without_warning(&before, &seen),
-            _ => self.begun(&before, seen, background),
-        }
-    }
-
-    fn begun(&self, before: &Trouble, mut seen: Seen, background: &Background) -> Trouble {
-        let is_run = total(seen.run()) >= BAD_CALLS_MIN;
-        let success = seen.last_success();
-        let is_settled = success.is_none_or(|call| self.now_us - call.at_us >= SETTLED_US);
-        forget_ended_run(&mut seen);
-        let minutes = seen.last_minutes(self.now_us);
-        let is_share = many_failed(&minutes)
-            && bad(&minutes) >= BAD_CALLS_MIN + background.by_chance(&minutes)
-            && goes_on_failing(&seen.trail);
-        let begins = is_share || (is_run && is_settled);
-        if !begins {
-            return self.without_warning(before, &seen);
-        }
-        let calls = evidence(&seen);
-        let first = calls.iter().find(|call| call.is_bad());
-        let causes = ranked(&calls, |call| {
-            format!("{} {}", call.series.outcome, call.series.error)
+        let counts = |call: &Calls| is_relevant(call, offer) && !is_explained(call);
+        let trail = self.seen(server, before, offer.since_us, counts).trail;
+        let failed_tools = ranked(&of_class(&trail, CallClass::ServerFault), |call| {
+            call.series.tool.clone()
         });
-        let failing = Failing {
-            since_us: first.map_or(self.now_us, |call| call.at_us),
-            is_run,
-            cause: causes.into_iter().next().unwrap_or_default().0,
-            calls,
-            recent: seen.after(self.now_us - RECENT_US),
-        };
-        before.opened(State::Failing(failing), self.now_us)
+        if !before.is_open() && matches!(failed_tools.as_slice(), [(tool, _)] if offer.has_tool(tool)) {
+            return before.with(State::Calm);
+        }
+        self.of_failures(server, before, offer, &trail, faults_in_a_row(&trail))
     }
 
-    fn continued(&self, before: &Trouble, failing: &Failing, seen: &Seen) -> Trouble {
-        let goes_on = if failing.is_run && !before.flaps() {
-            total(seen.run()) >= BAD_CALLS_MIN
-        } else {
-            let minute = seen.after(self.now_us - MINUTE_US);
-            let is_luck = total(&minute) > BUSY_MINUTE_CALLS && has_share(&minute, FAILED_PERCENT_MIN / 2);
-            bad(&seen.trail) > 0 || is_luck
+    fn of_failures(
+        &self,
+        subject: &Subject,
+        before: &Trouble,
+        offer: &Offer,
+        trail: &[Calls],
+        run: Option<Vec<Calls>>,
+    ) -> Trouble {
+        let open = match &before.state {
+            State::Failing(failing) => Some(failing),
+            _ => None,
         };
-        if !goes_on {
-            return before.ended_by(seen.last_success());
+        let last_success = trail.iter().rfind(|call| !call.is_bad());
+        let is_settled = last_success.is_none_or(|call| self.now_us - call.at_us >= SETTLED_US);
+        let is_intermittent = match open {
+            Some(failing) => {
+                !failing.is_run
+                    && (1..TRAIL_CALLS_MAX).contains(&of_class(trail, CallClass::ServerFault).len())
+            }
+            None => run.is_none() && self.has_intermittent_faults(trail),
+        };
+        let calls = match run {
+            _ if is_intermittent => trail.to_vec(),
+            Some(run) if open.is_some() || is_settled => run,
+            _ => return ended(before, trail, offer),
+        };
+        let mut failing = Failing {
+            since_us: self.now_us,
+            is_run: !is_intermittent,
+            cause: String::new(),
+            calls,
+        };
+        let failures = failing.failures();
+        if let Some(since_us) = before.since_us().or(failures.first().map(|call| call.at_us)) {
+            failing.since_us = since_us;
         }
-        let mut failing = failing.clone();
-        failing.is_run |= total(seen.run()) >= LONG_RUN_CALLS;
-        failing.recent = seen.after(self.now_us - RECENT_US);
-        if bad(&seen.trail) > 0 {
-            failing.calls = evidence(seen);
+        failing.cause = self.cause_of(subject, &failures, open);
+        // After a remedy, one success or a quiet day is enough.
+        let is_confirmed = last_success.is_some_and(|call| call.at_us > offer.changed_us)
+            || self.now_us - offer.changed_us >= DAY_US;
+        if is_confirmed && failing.precedes_change(offer) {
+            return Trouble::ended(offer.changed_us);
         }
         before.with(State::Failing(failing))
     }
 
-    /// The failures of a run may be weeks apart.
-    fn without_warning(&self, before: &Trouble, seen: &Seen) -> Trouble {
-        before.with(match seen.run() {
-            run @ [first, ..] if self.now_us - first.at_us > KEPT_US - DAY_US => State::Suspect(run.to_vec()),
-            _ => State::Calm,
-        })
+    /// Faults without a response between them are one outage, which that response has ended.
+    fn has_intermittent_faults(&self, trail: &[Calls]) -> bool {
+        let recent = those(trail, |call| self.now_us - call.at_us < RECENT_US);
+        let outages = recent
+            .split(is_response)
+            .filter(|calls| !of_class(calls, CallClass::ServerFault).is_empty());
+        outages.count() > 1 && total(&of_class(&recent, CallClass::ServerFault)) >= BAD_CALLS_MIN
+    }
+
+    /// An open circuit is only the effect of earlier faults, which may have left the trail.
+    fn cause_of(&self, subject: &Subject, failures: &[Calls], open: Option<&Failing>) -> String {
+        let is_direct = |call: &Calls| call.series.code() != Some(Code::CircuitOpen);
+        let of_server = || {
+            let steps = self.steps.of(&Subject::new(Kind::Server, &subject.scope, ""));
+            commonest_recent_cause(those(&of_class(&steps, CallClass::ServerFault), is_direct))
+        };
+        commonest_recent_cause(those(failures, is_direct))
+            .or_else(of_server)
+            .or_else(|| open.map(|failing| failing.cause.clone()))
+            .or_else(|| commonest_recent_cause(failures.to_vec()))
+            .unwrap_or_default()
     }
 }
 
-fn evidence(seen: &Seen) -> Vec<Calls> {
-    match total(seen.run()) >= BAD_CALLS_MIN {
-        true => seen.run().to_vec(),
-        false => seen.trail.clone(),
+/// The end is stored, because a node forgets a server's outages when it restarts.
+fn ended(before: &Trouble, trail: &[Calls], offer: &Offer) -> Trouble {
+    if !before.is_open() {
+        return before.with(State::Calm);
     }
+    let response_us = trail
+        .iter()
+        .rfind(|call| is_response(call))
+        .map_or(0, |call| call.at_us);
+    Trouble::ended(before.last_us().max(response_us).max(offer.outage_ended_us))
 }
 
-/// A run that a success has ended before anybody stored it must not count as a share.
-fn forget_ended_run(seen: &mut Seen) {
-    let (mut run, mut ended_us) = (0, None);
-    for call in &seen.trail {
-        if !call.is_bad() && run >= BAD_CALLS_MIN {
-            ended_us = Some(call.at_us);
-        }
-        run = if call.is_bad() { run + 1 } else { 0 };
+/// Whether a call still says something about the server.
+fn is_relevant(call: &Calls, offer: &Offer) -> bool {
+    let cause = call.series.cause();
+    if offer.has_personal_accounts && cause.is_about_credentials() {
+        return false;
     }
-    if let Some(ended_us) = ended_us {
-        seen.trail.retain(|call| call.at_us > ended_us);
-        seen.steps.clear();
+    if cause.code() == Some(Code::ToolHeld) {
+        return offer.has_held_tools;
     }
+    // Health checks that have seen an outage can also tell its end.
+    !call.is_bad() || call.at_us > offer.outage_ended_us
 }
 
-/// Whether the failures of a share reach into the trail. Those at the start of a full trail may be the rest of an ended run.
-fn goes_on_failing(trail: &[Calls]) -> bool {
-    let success = trail.iter().position(|call| !call.is_bad());
-    let start = success.filter(|_| trail.len() == TRAIL_CALLS_MAX);
-    bad(&trail[start.unwrap_or(0)..]) > 1
+fn is_response(call: &Calls) -> bool {
+    matches!(call.class(), CallClass::Success | CallClass::ToolError)
+}
+
+fn of_class(calls: &[Calls], class: CallClass) -> Vec<Calls> {
+    those(calls, |call| call.class() == class)
+}
+
+fn since_last(trail: &[Calls], is_wanted: impl Fn(&Calls) -> bool) -> &[Calls] {
+    trail.rsplit(is_wanted).next().unwrap_or_default()
+}
+
+fn faults_in_a_row(trail: &[Calls]) -> Option<Vec<Calls>> {
+    let faults = of_class(since_last(trail, is_response), CallClass::ServerFault);
+    (total(&faults) >= BAD_CALLS_MIN).then_some(faults)
+}
+
+fn errors_in_a_row(trail: &[Calls], offer: &Offer) -> Option<Vec<Calls>> {
+    let run = since_last(trail, |call| !call.is_bad());
+    let errors = of_class(run, CallClass::ToolError);
+    let callers = ranked(&errors, |call| call.series.client.clone()).len();
+    // With personal accounts, the errors of one caller may be those of one login.
+    let is_long = run.len() >= TRAIL_CALLS_MAX && (callers > 1 || !offer.has_personal_accounts);
+    let accuses_tool = total(&errors) >= BAD_CALLS_MIN && (is_long || callers >= CALLERS_MIN);
+    accuses_tool.then(|| run.to_vec())
+}
+
+/// A caller that waits less than responses take, or gives up right after another has got one, is only impatient.
+fn unanswered_calls(trail: &[Calls]) -> Option<Vec<Calls>> {
+    let responses = those(trail, is_response);
+    let longest_ms = responses.iter().map(|call| call.duration_ms).max().unwrap_or(0);
+    let patient = those(since_last(trail, is_response), |call| {
+        call.duration_ms >= longest_ms
+    });
+    let last_us = patient.last()?.at_us;
+    let answers_nobody = responses
+        .last()
+        .is_none_or(|call| last_us - call.at_us >= MINUTE_US);
+    (total(&patient) >= BAD_CALLS_MIN && answers_nobody).then_some(patient)
+}
+
+fn commonest_recent_cause(mut failures: Vec<Calls>) -> Option<String> {
+    failures.sort_by_key(|call| call.at_us);
+    let latest = &failures[failures.len().saturating_sub(BAD_CALLS_MIN as usize)..];
+    let causes = ranked(latest, |call| {
+        format!("{} {}", call.series.outcome, call.series.error)
+    });
+    causes.into_iter().next().map(|(cause, _)| cause)
 }

@@ -1,16 +1,18 @@
 //! When a client is refused for one cause: at least 5 times, and either half of its requests in five minutes, or all for over a minute.
 //!
-//! The warning ends after a day without that.
+//! That is a warning if the client is locked out, and otherwise a note. Both end when the client is served again, or after a quiet day.
 
 use serde::{Deserialize, Serialize};
+use troupe_protocol::call_fault::Fault;
 use troupe_protocol::error::Code;
 
 use super::seen::those;
 use super::{BAD_CALLS_MIN, DAY_US, Judge, MINUTE_US, State, Trouble};
+use crate::history::counting::TRAIL_CALLS_MAX;
 use crate::history::trail::{Calls, Subject, has_share, total};
 
 const REFUSED_PERCENT_MIN: u64 = 50;
-/// A client with fewer served requests in a row may still be refused for some of its tools.
+/// Unless it was refused throughout, a client with fewer served requests in a row may still be refused for some of its tools.
 const RECOVERED_REQUESTS_MIN: usize = 5;
 
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
@@ -21,27 +23,53 @@ pub struct Refused {
     pub refused: u64,
     /// The last of those.
     pub last: Calls,
-    /// Whether the client's latest requests were all served. The trail tells this, so it is not stored.
-    #[serde(skip)]
-    pub has_recovered: bool,
+}
+
+impl Refused {
+    /// Whether the client cannot work until an administrator acts.
+    pub fn is_lockout(&self) -> bool {
+        let gets_nothing_else = self.refused == self.requests;
+        match self.last.series.code() {
+            // Only the person can connect the account.
+            Some(Code::AccountNeeded) => false,
+            Some(Code::Unauthenticated | Code::LimitReached) => true,
+            // These tell a model to correct its request, as a tool's error does.
+            Some(
+                Code::ToolNotFound
+                | Code::NotFound
+                | Code::InvalidField
+                | Code::ArgumentsInvalid
+                | Code::GuardRefused
+                | Code::ApprovalRejected
+                | Code::TooManyLongCalls,
+            ) => gets_nothing_else && self.refused >= TRAIL_CALLS_MAX as u64,
+            _ => gets_nothing_else || self.last.series.fault() == Some(Fault::Troupe),
+        }
+    }
 }
 
 impl Judge<'_> {
     pub(super) fn of_client(&self, client: &Subject, before: &Trouble) -> Trouble {
-        let mut trouble = match self.refusals(client, before) {
+        let trouble = match self.refusals(client, before) {
             Some(refused) if self.now_us - refused.last.at_us < DAY_US => {
                 before.with(State::Refused(refused))
             }
             _ if self.now_us - before.last_us() < DAY_US => before.clone(),
-            _ => before.with(State::Calm),
+            _ => return before.with(State::Calm),
         };
-        if let State::Refused(refused) = &mut trouble.state {
-            let trail = self.trails.of(client);
-            let served = trail.iter().rev().take_while(|call| !call.is_bad());
-            let since = served.filter(|call| call.at_us > refused.last.at_us);
-            refused.has_recovered = since.count() >= RECOVERED_REQUESTS_MIN;
+        match self.recovered_us(client) {
+            Some(at_us) if at_us > trouble.last_us() => Trouble::ended(at_us),
+            _ => trouble,
         }
-        trouble
+    }
+
+    /// Since when the client is served again.
+    fn recovered_us(&self, client: &Subject) -> Option<i64> {
+        let trail = self.trails.of(client);
+        let mut runs = trail.chunk_by(|a, b| a.is_bad() == b.is_bad()).rev();
+        let served = runs.next().filter(|run| !run[0].is_bad())?;
+        let was_refused_throughout = runs.next().is_some_and(|run| total(run) >= BAD_CALLS_MIN);
+        (was_refused_throughout || served.len() >= RECOVERED_REQUESTS_MIN).then_some(served[0].at_us)
     }
 
     /// Those that deserve a warning.
@@ -53,13 +81,12 @@ impl Judge<'_> {
 
         let seen = self.seen(client, before, 0, |_| true);
         let (minutes, run) = (seen.last_minutes(self.now_us), seen.run());
-        // A burst that meets a limit for each minute is over sooner.
         let lasts = matches!(run, [first, .., last] if last.at_us - first.at_us > MINUTE_US);
         // The trail must agree, because a crowded step loses the names of successes first.
-        let requests = if are_many(&minutes) && is_half(&minutes) && is_half(&seen.trail) {
-            minutes.as_slice()
-        } else if are_many(run) && lasts {
+        let requests = if are_many(run) && lasts {
             run
+        } else if are_many(&minutes) && is_half(&minutes) && is_half(&seen.trail) {
+            minutes.as_slice()
         } else {
             return None;
         };
@@ -69,7 +96,6 @@ impl Judge<'_> {
             requests: total(requests),
             refused: total(&with_cause(requests)),
             last: refusals.last()?.clone(),
-            has_recovered: false,
         })
     }
 }

@@ -42,7 +42,7 @@ impl Judge<'_> {
 
 impl Seen {
     /// From the trail, which is exact, unless the steps have more.
-    pub fn after(&self, at_us: i64) -> Vec<Calls> {
+    fn after(&self, at_us: i64) -> Vec<Calls> {
         let [trail, steps] =
             [&self.trail, &self.steps].map(|calls| those(calls, |calls| calls.at_us > at_us));
         if total(&steps) > total(&trail) {
@@ -62,10 +62,6 @@ impl Seen {
     pub fn run(&self) -> &[Calls] {
         let success = self.trail.iter().rposition(|call| !call.is_bad());
         &self.trail[success.map_or(0, |at| at + 1)..]
-    }
-
-    pub fn last_success(&self) -> Option<&Calls> {
-        self.trail.iter().rfind(|call| !call.is_bad())
     }
 }
 

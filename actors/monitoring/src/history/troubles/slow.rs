@@ -9,7 +9,7 @@ use troupe_policy::OTHER;
 use troupe_protocol::call_record::CallRecordOutcome;
 
 use super::seen::those;
-use super::{Judge, Offer, State, Trouble};
+use super::{Judge, Offer, RECENT_US, State, Trouble};
 use crate::history::counting::{Durations, HOUR_S, KEPT_S, Row};
 use crate::history::report::Period;
 use crate::history::trail::{Calls, Subject, median_ms, total};
@@ -21,6 +21,8 @@ pub const SLOW_MS_MIN: u64 = 1_000;
 /// For a tool without a usual duration.
 const SLOW_MS_DEFAULT: u64 = 5_000;
 const USUAL_CALLS_MIN: u64 = 20;
+/// A warning that has come back at once so often no longer ends with one quick call.
+const RELAPSES_MAX: u8 = 2;
 
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct Slow {
@@ -29,6 +31,28 @@ pub struct Slow {
     pub usual_ms: Option<u64>,
     /// The slow calls of the trail.
     pub calls: Vec<Calls>,
+}
+
+impl Trouble {
+    fn flaps(&self) -> bool {
+        self.relapses >= RELAPSES_MAX
+    }
+
+    fn opened(&self, state: State, now_us: i64) -> Self {
+        let mut trouble = self.with(state);
+        if now_us - self.ended_us >= RECENT_US {
+            trouble.relapses = 0;
+        }
+        trouble
+    }
+
+    fn ended_by(&self, good_call: Option<&Calls>) -> Self {
+        Self {
+            ended_us: good_call.map_or(self.ended_us, |call| call.at_us),
+            relapses: self.relapses.saturating_add(1),
+            state: State::Calm,
+        }
+    }
 }
 
 impl Judge<'_> {

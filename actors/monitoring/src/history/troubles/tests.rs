@@ -1,6 +1,7 @@
 use std::collections::{HashMap, VecDeque};
 use std::time::Duration;
 
+use troupe_protocol::api::{Severity, WarningScope};
 use troupe_protocol::call_record::CallRecordOutcome;
 use troupe_protocol::console::Attention;
 use troupe_protocol::error::Code;
@@ -92,16 +93,26 @@ impl Cluster {
         durations.count(Duration::from_millis(duration_ms));
     }
 
-    /// `.` is a success, `x` an error of the tool, `c` a caller who gives up, and `s` a slow success.
+    /// `.` is a success, `s` a slow one, `e` an error of the tool, `x` HTTP 503, `u` HTTP 401, `o` an open circuit, and `c` a caller
+    /// who gives up after 20 s. A digit is an error of the tool for that client.
     fn calls(&mut self, tool: &str, pattern: &str) -> &mut Self {
+        let open_circuit = format!("{}: circuit open", Code::CircuitOpen);
         for letter in pattern.chars() {
             let (outcome, error, duration_ms) = match letter {
-                'x' => (CallRecordOutcome::ToolError, "disk full", 5),
+                'e' | '0'..='9' => (CallRecordOutcome::ToolError, "disk full", 5),
+                'x' => (CallRecordOutcome::Lost, "T3001: HTTP 503\tmaintenance", 5),
+                'u' => (CallRecordOutcome::Lost, "T3001: HTTP 401", 5),
+                'o' => (CallRecordOutcome::Lost, open_circuit.as_str(), 0),
                 'c' => (CallRecordOutcome::Cancelled, "", 20_000),
                 's' => (CallRecordOutcome::Answered, "", 7_000),
                 _ => (CallRecordOutcome::Answered, "", 5),
             };
-            self.call(&series(tool, "bot", outcome, error), duration_ms);
+            let client = if letter.is_ascii_digit() {
+                letter.to_string()
+            } else {
+                "bot".to_owned()
+            };
+            self.call(&series(tool, &client, outcome, error), duration_ms);
         }
         self
     }
@@ -156,18 +167,24 @@ impl Cluster {
                     .extend(trouble.map(|trouble| (Subject::of_key(&subject.key()).unwrap(), read(trouble))));
             }
         }
-        wording::warnings(&troubles, true)
+        wording::warnings(&troubles, &self.offers, true)
     }
 
     fn warnings(&mut self) -> Vec<Attention> {
         self.found().into_iter().map(|found| found.attention).collect()
     }
 
+    fn offer(&mut self) -> &mut Offer {
+        self.offers.get_mut("shop").unwrap()
+    }
+
+    /// Without mere notes.
     fn text(&mut self) -> String {
         let texts: Vec<String> = self
             .warnings()
             .into_iter()
-            .map(|found| found.warning.text)
+            .filter(|found| found.warning.severity > Severity::Info)
+            .map(|found| format!("{}: {}", found.warning.title, found.warning.reason))
             .collect();
         texts.join("\n")
     }
@@ -184,22 +201,16 @@ impl Cluster {
     }
 }
 
+const UNAVAILABLE: &str = "the server returned HTTP 503: “maintenance”";
+
 #[test]
-fn five_failures_in_a_row_are_a_warning_however_far_apart() {
-    for days in [1, 30] {
-        let mut cluster = Cluster::new();
-        for _ in 0..5 {
-            for _ in 0..days {
-                assert_eq!(cluster.wait(DAY_S).calls("look_up", "....").text(), "");
-            }
-            cluster.calls("export", "x");
-        }
-        let text = cluster.text();
-        assert!(
-            text.starts_with("shop/export: the last 5 calls failed (last call on 2027-"),
-            "{text}"
-        );
+fn five_faults_in_a_row_are_a_warning_also_days_apart() {
+    let mut cluster = Cluster::new();
+    for _ in 0..5 {
+        assert_eq!(cluster.wait(DAY_S).calls("look_up", "....").text(), "");
+        cluster.calls("export", "x");
     }
+    assert!(cluster.text().starts_with("shop cannot serve export"));
 }
 
 #[test]
@@ -209,42 +220,154 @@ fn a_tool_is_judged_apart_from_its_earlier_successes_and_other_tools() {
     assert_eq!(cluster.calls("look_up", &".".repeat(100)).text(), "");
     assert_eq!(
         cluster.wait(10).text(),
-        "shop/order: the last 5 calls failed (last call on 2027-01-15 at 08:00 UTC), all from bot: “disk full”"
+        format!("shop cannot serve order: {UNAVAILABLE}. The last 5 calls failed, all from bot")
     );
 }
 
 #[test]
-fn each_cause_has_one_warning() {
+fn mistakes_of_agents_are_no_warning() {
+    for calls in [
+        "..........eeeee",
+        &"e".repeat(19),
+        "1111122222",
+        "111.222.333.111",
+        &"eeee.".repeat(10),
+        "123",
+    ] {
+        let mut cluster = Cluster::new();
+        cluster.calls("read", calls).calls("write", calls);
+        for seconds in [0, 60, DAY_S] {
+            assert_eq!(cluster.wait(seconds).text(), "", "{calls}");
+        }
+    }
+}
+
+#[test]
+fn errors_accuse_a_tool_if_nobody_gets_anything_else() {
+    for calls in [&"e".repeat(20), "...11223"] {
+        let mut cluster = Cluster::new();
+        let warnings = cluster.calls("read", calls).wait(10).warnings();
+        assert_eq!(warnings[0].warning.scope, WarningScope::Tool);
+        assert!(
+            cluster
+                .text()
+                .starts_with("shop: only errors from read: the server returned an error: “disk full”")
+        );
+        assert_eq!(cluster.calls("read", ".").text(), "");
+    }
+}
+
+#[test]
+fn cancellations_accuse_only_a_tool_that_answers_nobody() {
     let mut cluster = Cluster::new();
-    assert_eq!(
+    assert_eq!(cluster.calls("report", ".cccccc").wait(600).text(), "");
+    assert!(
         cluster
-            .calls("order", &"x".repeat(30))
-            .calls("report", &"c".repeat(12))
-            .text(),
-        "shop/order: 100 % of calls failed in the last 5 minutes (30 of 30), all from bot: “disk full”\n\
-         shop/report: 100 % of calls failed in the last 5 minutes (12 of 12), all from bot: the callers gave up after 20.0 s"
+            .calls("report", "c")
+            .text()
+            .contains("the callers gave up after 20.0 s")
     );
-    assert_eq!(
-        cluster.calls("report", ".").calls("refund", "xxxxx").text(),
-        "shop/order and shop/refund: 100 % of calls failed in the last 5 minutes (35 of 35), all from bot: “disk full”"
-    );
+    assert_eq!(cluster.calls("report", "e").text(), "");
+    // These callers wait less than an answer takes.
+    cluster.call(&series("export", "bot", CallRecordOutcome::Answered, ""), 30_000);
+    assert_eq!(cluster.wait(600).calls("export", "cccccc").text(), "");
 }
 
 #[test]
-fn a_server_answers_for_failures_that_are_spread() {
+fn a_personal_login_concerns_its_person() {
+    let mut cluster = Cluster::new();
+    cluster.offer().has_personal_accounts = true;
+    cluster
+        .calls("read", &"u".repeat(30))
+        .calls("write", &"e".repeat(30));
+    assert_eq!(cluster.requests("ada", 0, 30, Code::AccountNeeded).text(), "");
+    assert_eq!(cluster.warnings()[0].clients, ["ada"]);
+    assert!(cluster.calls("read", "xxxxx").text().contains(UNAVAILABLE));
+}
+
+#[test]
+fn each_cause_has_one_warning_and_servers_come_before_tools() {
+    let mut cluster = Cluster::new();
+    cluster.calls("audit", "ccccc").calls("order", "xxxxx");
+    cluster.calls("order", &"o".repeat(30)).calls("refund", "ooooo");
+    assert_eq!(
+        cluster.text(),
+        format!(
+            "shop cannot serve order and refund: {UNAVAILABLE}. The last 25 calls failed, all from bot\n\
+             shop: no answer from audit: the callers gave up after 20.0 s. The last 5 calls failed, all from bot"
+        )
+    );
+    assert!(cluster.wait(DAY_S).text().contains(UNAVAILABLE));
+}
+
+#[test]
+fn a_server_answers_for_faults_that_are_spread() {
     let mut cluster = Cluster::new();
     assert_eq!(
         cluster.calls("order", ".x.xx").calls("", "x.x").text(),
-        "shop: 62 % of calls failed in the last 5 minutes (5 of 8), at order and resources or prompts, all from bot: “disk full”"
+        format!(
+            "shop cannot serve order and resources or prompts: {UNAVAILABLE}. 5 of the last 8 calls failed, all from bot"
+        )
     );
-    let tools: Vec<_> = cluster
-        .calls("order", "xxx")
-        .warnings()
-        .into_iter()
-        .map(|found| found.tool)
-        .collect();
-    assert_eq!(tools, [Some("order".to_owned())]);
-    assert_eq!(cluster.calls("order", ".").text(), "");
+    assert_eq!(cluster.calls("order", "xxx").wait(10).count(), 1);
+    assert_eq!(cluster.calls("order", &".".repeat(20)).text(), "");
+}
+
+#[test]
+fn the_end_of_an_outage_ends_its_warning_without_a_call() {
+    let mut cluster = Cluster::new();
+    assert_eq!(cluster.calls("order", "uuuuu").count(), 1);
+    cluster.offer().outage_ended_us = cluster.calls("order", "uuuuu").wait(1).now_us;
+    assert_eq!(cluster.count(), 0);
+    // The node has restarted.
+    cluster.offer().outage_ended_us = 0;
+    assert_eq!(cluster.count(), 0);
+}
+
+#[test]
+fn after_a_remedy_a_warning_says_what_it_waits_for() {
+    let state = |cluster: &mut Cluster| {
+        let warning = cluster.warnings().pop()?.warning;
+        Some((warning.severity, warning.waits_for?))
+    };
+    let next_call = |severity| Some((severity, "a successful call of order".to_owned()));
+    for (calls, pause_s, expected) in [
+        ("x", 0, next_call(Severity::Error)),
+        (".", 0, None),
+        ("", DAY_S, None),
+    ] {
+        let mut cluster = Cluster::new();
+        // A health check that has never seen the fault proves nothing.
+        cluster.offer().checked_us = cluster.calls("order", "xxxxx").wait(1).now_us;
+        assert_eq!(state(&mut cluster), next_call(Severity::Error));
+        cluster.offer().changed_us = cluster.wait(1).now_us;
+        assert_eq!(
+            state(&mut cluster),
+            Some((Severity::Error, "the next health check".to_owned()))
+        );
+        cluster.offer().checked_us = cluster.wait(1).now_us;
+        assert_eq!(state(&mut cluster), next_call(Severity::Info));
+        assert_eq!(state(cluster.calls("order", calls).wait(pause_s)), expected);
+    }
+}
+
+#[test]
+fn a_stored_false_alarm_of_the_last_release_ends() {
+    let mut cluster = Cluster::new();
+    let tool = Subject::new(Kind::Tool, "shop", "read");
+    let calls = cluster.calls("read", "eeeee").trails.of(&tool);
+    let failing = Failing {
+        since_us: START_US,
+        is_run: true,
+        cause: "tool_error disk full".to_owned(),
+        calls: calls.clone(),
+    };
+    for state in [State::Failing(failing), State::Suspect(calls)] {
+        cluster
+            .stored
+            .insert(tool.clone(), Trouble::default().with(state));
+        assert_eq!(cluster.count(), 0);
+    }
 }
 
 #[test]
@@ -252,7 +375,7 @@ fn silence_neither_ends_a_warning_nor_begins_one() {
     let mut cluster = Cluster::new();
     cluster
         .calls("order", "xxxxx")
-        .calls("search", &".c".repeat(8))
+        .calls("search", &".u".repeat(8))
         .calls("report", "sss");
     cluster.calls("look_up", &".".repeat(100)).calls("refund", "ss");
     let ids = |cluster: &mut Cluster| -> Vec<_> {
@@ -264,29 +387,27 @@ fn silence_neither_ends_a_warning_nor_begins_one() {
     };
     let first = ids(&mut cluster);
     assert_eq!(first.len(), 3);
-    cluster.wait(200).calls("look_up", &"x.".repeat(6));
+    cluster.wait(200).calls("look_up", &"e.".repeat(6));
     for seconds in [0, 60, 60, 60, 60, 60, 60, 60, 60, 60, 60, DAY_S, 30 * DAY_S] {
         assert_eq!(ids(cluster.wait(seconds)), first);
     }
     // A new node leads, and has no history.
     cluster.trails = CallsBySubject::default();
     assert_eq!(ids(&mut cluster), first);
-    assert!(!cluster.text().contains("5 minutes"));
     assert_eq!(cluster.calls("order", ".").calls("report", ".").count(), 1);
 }
 
 #[test]
 fn a_slow_tool_is_compared_with_itself() {
     let mut cluster = Cluster::new();
-    let last = "(last slow call on 2027-01-15 at 08:00 UTC)";
     assert_eq!(
         cluster.calls("report", "sss").text(),
-        format!("shop/report takes 7.0 s (median) {last}")
+        "report is slow: shop/report takes 7.0 s (median)"
     );
     cluster.expected_ms = Some(50);
     assert_eq!(
         cluster.text(),
-        format!("shop/report takes 7.0 s (median), usually 0.05 s {last}")
+        "report is slow: shop/report takes 7.0 s (median), usually 0.05 s"
     );
     cluster.expected_ms = Some(6_000);
     assert_eq!(cluster.calls("report", "sss").text(), "");
@@ -317,7 +438,7 @@ fn long_calls_are_slow_only_against_a_usual_duration() {
 #[test]
 fn a_run_after_a_stray_failure_ends_with_one_success() {
     let mut cluster = Cluster::new();
-    for calls in ["x.xxxx", "xxxxxx"] {
+    for calls in ["x.xxxx", &"x".repeat(16)] {
         assert_eq!(cluster.calls("order", calls).count(), 1);
     }
     assert_eq!(cluster.calls("order", ".").text(), "");
@@ -337,7 +458,7 @@ fn one_success_ends_a_run_for_good() {
                 .count(),
             1
         );
-        for calls in [".", "x", "..............", "....", "x", "."] {
+        for calls in [".", "e", "..............", "....", "x", "."] {
             assert_eq!(cluster.calls("order", calls).text(), "", "{can_write}");
         }
     }
@@ -417,7 +538,7 @@ fn refused_callers_are_grouped_by_cause_until_a_quiet_day() {
     let mut cluster = Cluster::new();
     assert_eq!(
         cluster.requests("batch", 5, 55, Code::LimitReached).text(),
-        "Troupe refused 55 of 60 requests from batch: a limit is used up (T4013, last on 2027-01-15 at 08:00 UTC)"
+        "Troupe refuses batch: a limit is used up (55 of 60 requests)"
     );
     for number in 0..30 {
         cluster.requests(&format!("old-{number}"), 0, 5 + number, Code::Unauthenticated);
@@ -448,12 +569,34 @@ fn refused_callers_are_grouped_by_cause_until_a_quiet_day() {
 }
 
 #[test]
-fn a_recovered_client_is_not_named_with_others() {
+fn a_served_request_ends_a_lockout() {
     let (mut cluster, code) = (Cluster::new(), Code::AccessDenied);
     assert_eq!(cluster.requests("den", 0, 7, code).count(), 1);
-    assert_eq!(cluster.wait(1).requests("den", 25, 0, code).count(), 1);
+    assert_eq!(cluster.wait(1).requests("den", 1, 0, code).count(), 0);
     assert_eq!(cluster.requests("eve", 0, 6, code).warnings()[0].clients, ["eve"]);
     assert_eq!(cluster.dismiss().count(), 0);
+}
+
+#[test]
+fn throttling_and_wrong_requests_are_no_lockout() {
+    let mut cluster = Cluster::new();
+    let throttled = series(
+        "order",
+        "batch",
+        CallRecordOutcome::Refused,
+        "T4013: throttled by a limit",
+    );
+    for _ in 0..50 {
+        cluster.wait(5).call(&throttled, 0);
+    }
+    cluster.requests("curious", 3, 6, Code::AccessDenied);
+    assert_eq!(cluster.requests("agent", 0, 19, Code::ToolNotFound).text(), "");
+    assert!(
+        cluster
+            .requests("agent", 0, 1, Code::ToolNotFound)
+            .text()
+            .starts_with("Troupe refuses agent:")
+    );
 }
 
 #[test]
@@ -491,20 +634,8 @@ fn failures_everywhere_are_not_normal() {
     assert!(
         cluster
             .text()
-            .contains("shop/12 and 25 more: 25 % of calls failed")
+            .contains("12 and 25 more: the server returned HTTP 503")
     );
-}
-
-#[test]
-fn the_normal_share_of_failures_raises_the_threshold() {
-    for (normal, warnings) in [(".........................", 1), ("........................x", 0)] {
-        let mut cluster = Cluster::new();
-        cluster
-            .calls("look_up", &normal.repeat(40))
-            .calls("order", &"....x".repeat(5));
-        assert_eq!(cluster.count(), warnings);
-        assert_eq!(cluster.calls("order", &".x".repeat(20)).count(), 1);
-    }
 }
 
 #[test]
@@ -515,8 +646,9 @@ fn a_healthy_busy_cluster_has_no_warning_and_writes_nothing() {
             // A few tools get most calls, and many get a few.
             let tool = (150_f64.powf(random.f64()) as u32).to_string();
             let call = match random.u8(..100) {
-                0..3 => "x",
-                3 => "c",
+                0..20 => "e",
+                20 => "c",
+                21 => "x",
                 _ => ".",
             };
             cluster.calls(&tool, call);
@@ -544,10 +676,5 @@ fn a_cluster_that_cannot_write_shows_new_warnings() {
     };
     cluster.calls("order", "xxxxx").calls("report", "sss");
     assert_eq!(cluster.requests("batch", 0, 5, Code::LimitReached).count(), 3);
-    assert!(
-        cluster
-            .wait(DAY_S)
-            .text()
-            .starts_with("shop/order: the last 5 calls failed")
-    );
+    assert!(cluster.wait(DAY_S).text().starts_with("shop cannot serve order"));
 }

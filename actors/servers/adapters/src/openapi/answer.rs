@@ -80,6 +80,15 @@ pub(super) async fn result_of(
     result
 }
 
+/// Begins the text of a failed operation.
+const ERROR_PREFIX: &str = "the service returned HTTP ";
+
+/// The HTTP error that the text of a failed operation reports.
+pub fn error_status(text: &str) -> Option<u16> {
+    let status = text.strip_prefix(ERROR_PREFIX)?.get(..3)?;
+    status.parse().ok().filter(|status| *status >= 400)
+}
+
 async fn result_of_body(response: Response, bytes_max: usize, headers: &[String]) -> Value {
     let status = response.status();
     let header = |name| {
@@ -91,7 +100,7 @@ async fn result_of_body(response: Response, bytes_max: usize, headers: &[String]
     let mut address = response.url().clone();
     let body = match whole(response, bytes_max).await {
         Ok(body) => body,
-        Err(why) => return failed(&format!("the service returned HTTP {status}, but {why}")),
+        Err(why) => return failed(&format!("{ERROR_PREFIX}{status}, but {why}")),
     };
     // Only redirects within the service are followed, since the request has its credentials.
     if let Some(location) = location {
@@ -105,9 +114,9 @@ async fn result_of_body(response: Response, bytes_max: usize, headers: &[String]
         let said = text();
         let said = said.trim();
         let text = if said.is_empty() {
-            format!("the service returned HTTP {status}")
+            format!("{ERROR_PREFIX}{status}")
         } else {
-            format!("the service returned HTTP {status}\n{said}")
+            format!("{ERROR_PREFIX}{status}\n{said}")
         };
         return failed(&text);
     }

@@ -40,6 +40,7 @@ mod style;
 mod swagger;
 mod tool;
 
+pub use answer::error_status;
 pub(crate) use answer::{failed, text_block};
 pub use charset::decoded;
 pub use document::{DOCUMENT_BYTES_MAX, Document, DocumentError};

@@ -18,7 +18,6 @@ use troupe_registry::Health;
 
 use super::history::History;
 use super::placed::HealthNews;
-use super::state::FAILURES_TO_OFFLINE;
 
 /// How many events a slow subscriber may be behind before it has to read the view again.
 const EVENTS_MAX: usize = 1_024;
@@ -29,12 +28,12 @@ struct ServerHealth {
     history: History,
 }
 
-/// The status as it counts for the uptime: a server that rejects one probe after the other is of no use, though it is
-/// reached.
+/// The status as it counts for the uptime.
 fn counted_as(report: &HealthReport) -> HealthStatus {
-    match report.status {
-        HealthStatus::Degraded if report.failures_in_a_row >= FAILURES_TO_OFFLINE => HealthStatus::Offline,
-        status => status,
+    if report.has_outage() {
+        HealthStatus::Offline
+    } else {
+        report.status
     }
 }
 
@@ -144,6 +143,10 @@ impl Board {
         let mut report = HealthReport::clone(&known.report);
         let (before, starting_before) = (report.status, report.starting.clone());
         change(&mut report);
+        report.outage_ended_at = known.report.outage_ended_at;
+        if known.report.has_outage() && !report.has_outage() {
+            report.outage_ended_at = Some(now);
+        }
         let is_told = source == Source::OtherNode;
         if report.since.is_none() || (report.status != before && !is_told) {
             report.since = Some(now);

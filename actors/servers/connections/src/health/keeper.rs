@@ -413,7 +413,7 @@ impl Keeper {
         for (name, runs) in self.running.lock().iter() {
             let mut templates = runs.transport.iter().flat_map(Transport::templates);
             let report = self.ground.board.report(name);
-            if report.is_some_and(|report| report.status == HealthStatus::Offline)
+            if report.is_some_and(|report| report.has_outage())
                 && templates.any(|(_, template)| !template.secrets().is_empty())
             {
                 // A full mailbox means that it is looking already.

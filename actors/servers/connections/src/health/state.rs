@@ -16,10 +16,8 @@
 
 use std::time::Duration;
 
-use troupe_protocol::health::HealthStatus;
+use troupe_protocol::health::{FAILURES_TO_OFFLINE, HealthStatus};
 
-/// Failures in a row after which a server is offline.
-pub(super) const FAILURES_TO_OFFLINE: u32 = 3;
 /// Quick answers in a row after which a server is online again.
 const ANSWERS_TO_ONLINE: u32 = 2;
 /// Slow answers in a row after which a server is degraded.

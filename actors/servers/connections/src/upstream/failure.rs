@@ -3,9 +3,9 @@
 use std::time::Duration;
 
 use troupe_outbound::UpstreamError;
+use troupe_outbound::http_error::HttpError;
 use troupe_protocol::error::Code;
 use troupe_protocol::server::ServerName;
-use troupe_protocol::server::audience::SET_CREDENTIALS;
 
 use super::call::retry;
 use super::log::LogRing;
@@ -148,25 +148,8 @@ fn refusal_in_words(status: u16, body: &str) -> String {
     format!("the server returned {}", http_error(status, body))
 }
 
-/// The status with the beginning of the body, and advice.
 fn http_error(status: u16, body: &str) -> String {
-    let advice = match status {
-        401 => SET_CREDENTIALS,
-        402 => "check the credit of the account at the provider",
-        403 => "check the permissions of the credentials",
-        404 => "check the path of the URL (many MCP servers use /mcp)",
-        _ => "",
-    };
-    let advice = match advice {
-        "" => String::new(),
-        advice => format!("; {advice}"),
-    };
-    let said = if body.is_empty() {
-        String::new()
-    } else {
-        format!(" ({body})")
-    };
-    format!("HTTP {status}{said}{advice}")
+    HttpError { status, body }.to_string()
 }
 
 #[cfg(test)]

@@ -3,7 +3,6 @@
 use std::fmt::Write;
 
 use troupe_protocol::{
-    health::HealthStatus,
     mcp::Era,
     server::{ServerDetail, ServerPage, ServerSummary, Transport},
     text::escaped,
@@ -13,12 +12,10 @@ use super::{answer_within, placement, status_name};
 use crate::output::{Table, ago, duration, in_one_line, or_dash, shortened};
 
 fn state_of(server: &ServerSummary) -> &'static str {
-    match server.status {
-        HealthStatus::Online | HealthStatus::Degraded | HealthStatus::Testing if server.is_failing => {
-            "failing"
-        }
-        status => status_name(status),
+    if server.status.is_shown_as_failing(server.is_failing) {
+        return "failing";
     }
+    status_name(server.status)
 }
 
 fn status_of(server: &ServerSummary) -> String {

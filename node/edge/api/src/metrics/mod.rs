@@ -77,7 +77,7 @@ fn unix_seconds(time: Timestamp) -> u64 {
 pub async fn gather(state: &ApiState) -> Vec<MetricFamily> {
     let cluster = state.cluster.status().await;
     let mut figures = Figures::default();
-    let status = status::status_within(state, &cluster);
+    let status = status::status_within(state, &cluster).await;
     node(&mut figures, state, &status);
     storage::add(&mut figures, state, &status);
     capacity(&mut figures, state);

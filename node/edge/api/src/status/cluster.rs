@@ -1,7 +1,11 @@
 //! The cluster's part of the status.
 
-use troupe_protocol::api::{ClusterCounts, Severity, Warning};
+use troupe_protocol::api::{ClusterCounts, Remedy, Severity, Warning, WarningScope};
 use troupe_protocol::cluster::{ClusterStatus, ClusterWarning, MemberState, Role};
+
+use super::withdrawal::Withdrawals;
+
+pub(crate) const MEMBER_DOWN: &str = "member_down";
 
 /// Numbers of members.
 pub fn counts_of(status: &ClusterStatus) -> ClusterCounts {
@@ -16,96 +20,117 @@ pub fn counts_of(status: &ClusterStatus) -> ClusterCounts {
     }
 }
 
-/// The cluster's warnings in the format of the node status, most severe first.
-pub fn warnings_of(status: &ClusterStatus) -> Vec<Warning> {
+/// The cluster's warnings in the format of the node status.
+pub(crate) fn warnings_of(status: &ClusterStatus, withdrawals: &Withdrawals) -> Vec<Warning> {
+    status
+        .warnings
+        .iter()
+        .map(|warning| describe(warning, status, withdrawals))
+        .collect()
+}
+
+fn describe(warning: &ClusterWarning, status: &ClusterStatus, withdrawals: &Withdrawals) -> Warning {
+    use WarningScope::{Cluster, Node};
     let name_of = |node| {
         let mut members = status.members.iter().map(|known| &known.member);
         members
             .find(|member| member.id == node)
             .map_or_else(|| node.to_string(), |member| member.name.to_string())
     };
-    let warn = |code: &str, severity, text: String| Warning {
-        code: code.to_owned(),
-        severity,
-        text,
-        subject: String::new(),
+    let error = |code, scope, title: &str, reason: &str| {
+        Warning::new(code, scope, title, reason).with_severity(Severity::Error)
     };
-    let mut warnings: Vec<Warning> = status
-        .warnings
-        .iter()
-        .map(|warning| match warning {
-            ClusterWarning::NoQuorum if is_sole_voter(status) => warn(
-                "no_quorum",
-                Severity::Error,
-                "this node is starting or overloaded, so changes, conversations and MCP server processes \
-                 wait; if this warning persists, give the node more processor time"
-                    .to_owned(),
-            ),
-            ClusterWarning::NoQuorum => warn(
-                "no_quorum",
-                Severity::Error,
-                "this node cannot reach a majority of the voters, so changes, conversations and MCP server \
-                 processes are stopped; start the missing nodes"
-                    .to_owned(),
-            ),
-            ClusterWarning::LogStopped { reason } => warn(
-                "log_stopped",
-                Severity::Error,
-                format!("the replicated log of this node has stopped ({reason}); restart the node"),
-            ),
-            ClusterWarning::StateDiffers { entry } => warn(
-                "state_differs",
-                Severity::Error,
-                format!(
-                    "the data of this node differs from the leader's at log entry {entry} and is being replaced"
-                ),
-            ),
-            ClusterWarning::StateReplaced { entry } => warn(
-                "state_replaced",
-                Severity::Warning,
-                format!(
-                    "the data of this node was replaced by the leader's, because it differed at log entry \
-                     {entry}. Changes that only this node had are lost"
-                ),
-            ),
-            ClusterWarning::Isolated => warn(
+    let start_nodes = Remedy::manual("Start nodes", "start the missing nodes");
+    match warning {
+        ClusterWarning::NoQuorum if is_sole_voter(status) => {
+            let reason = "this node is starting or overloaded, so changes, conversations and MCP server processes wait";
+            let remedy = Remedy::manual(
+                "Reduce the load",
+                "if this warning persists, give the node more processor time",
+            );
+            error("no_quorum", Cluster, "The cluster has no quorum", reason).with_remedy(remedy)
+        }
+        ClusterWarning::NoQuorum => {
+            let reason = "this node cannot reach a majority of the voters, so changes, conversations and MCP server \
+                          processes are stopped";
+            error("no_quorum", Cluster, "The cluster has no quorum", reason).with_remedy(start_nodes)
+        }
+        ClusterWarning::Isolated => {
+            let remedy = Remedy::manual(
+                "Start nodes",
+                "start the other nodes, or check the network connection of this one",
+            );
+            error(
                 "isolated",
-                Severity::Error,
-                "this node cannot reach the majority of the voters; check its network connection".to_owned(),
-            ),
-            ClusterWarning::UnderReplicated {
-                voters_up,
-                voters_wanted,
-            } => warn(
-                "under_replicated",
-                Severity::Warning,
-                format!("only {voters_up} of {voters_wanted} voters are up; start the missing nodes"),
-            ),
-            ClusterWarning::ClockSkew { node, skew_ms } => warn(
-                "clock_skew",
-                Severity::Warning,
-                format!(
-                    "the clock of node {} differs from this node's clock by {skew_ms} ms; check the time synchronisation",
-                    name_of(*node)
-                ),
-            ),
-            ClusterWarning::VersionSkew { versions } => warn(
-                "version_skew",
-                match status.outdated_members.is_empty() {
-                    true => Severity::Info,
-                    false => Severity::Warning,
-                },
-                version_skew_in_words(versions, status),
-            ),
-            ClusterWarning::MemberDown { node } => warn(
-                "member_down",
-                Severity::Warning,
-                format!("node {} is unreachable; start the node, or check its network connection", name_of(*node)),
-            ),
-        })
-        .collect();
-    warnings.sort_by_key(|warning| std::cmp::Reverse(warning.severity));
-    warnings
+                Cluster,
+                "This node is isolated",
+                "it cannot reach the majority of the voters",
+            )
+            .with_title_in_text()
+            .with_remedy(remedy)
+        }
+        ClusterWarning::LogStopped { reason } => {
+            let reason = format!("the replicated log of this node has stopped ({reason})");
+            error("log_stopped", Node, "This node takes no changes", &reason).with_remedy(Remedy::manual(
+                "Restart the node",
+                "stop the node, and start it again",
+            ))
+        }
+        ClusterWarning::StateDiffers { entry } => {
+            let reason = format!(
+                "the data of this node differs from the leader's at log entry {entry} and is being replaced"
+            );
+            let mut warning = error("state_differs", Node, "This node repairs its data", &reason);
+            warning.waits_for = Some("the leader's data".to_owned());
+            warning
+        }
+        ClusterWarning::StateReplaced { entry } => {
+            let reason = format!(
+                "the data of this node was replaced by the leader's, because it differed at log entry {entry}. Changes \
+                 that only this node had are lost"
+            );
+            Warning::new("state_replaced", Node, "This node has repaired its data", reason).with_remedy(
+                Remedy::manual("Check recent changes", "repeat those that are missing"),
+            )
+        }
+        ClusterWarning::UnderReplicated {
+            voters_up,
+            voters_wanted,
+        } => {
+            let reason = format!("only {voters_up} of {voters_wanted} voters are up");
+            Warning::new("under_replicated", Cluster, "The cluster lacks voters", reason)
+                .with_remedy(start_nodes)
+        }
+        ClusterWarning::ClockSkew { node, skew_ms } => {
+            let reason = format!(
+                "the clock of node {} differs from this node's clock by {skew_ms} ms",
+                name_of(*node)
+            );
+            Warning::new("clock_skew", Node, "Clocks differ", reason)
+                .with_remedy(Remedy::manual("Set the clocks", "check the time synchronisation"))
+        }
+        ClusterWarning::VersionSkew { versions } => version_skew_warning(versions, status),
+        ClusterWarning::MemberDown { node } => {
+            if let Some(withdrawal) = withdrawals.get(node) {
+                return Warning {
+                    code: MEMBER_DOWN.to_owned(),
+                    ..withdrawal.clone()
+                };
+            }
+            let name = name_of(*node);
+            let remedy = Remedy::manual(
+                "Start the node",
+                "start it again; if it runs, check its network connection",
+            );
+            error(
+                MEMBER_DOWN,
+                Node,
+                &format!("{name} is down"),
+                &format!("node {name} is unreachable"),
+            )
+            .with_remedy(remedy)
+        }
+    }
 }
 
 /// Whether the responding node is the only voter. Then no missing node can be the cause of a warning.
@@ -114,15 +139,24 @@ fn is_sole_voter(status: &ClusterStatus) -> bool {
     members.all(|known| known.is_self || known.member.role != Role::Voter)
 }
 
-fn version_skew_in_words(versions: &[String], status: &ClusterStatus) -> String {
-    let text = format!("nodes run different versions ({})", versions.join(", "));
+fn version_skew_warning(versions: &[String], status: &ClusterStatus) -> Warning {
+    let reason = format!("nodes run different versions ({})", versions.join(", "));
+    let warning = Warning::new(
+        "version_skew",
+        WarningScope::Setup,
+        "An upgrade is not finished",
+        reason,
+    );
     let outdated: Vec<&str> = status
         .outdated_members
         .iter()
         .map(|member| member.name.as_str())
         .collect();
     if outdated.is_empty() {
-        return text;
+        return warning.with_severity(Severity::Info);
     }
-    format!("{text}; upgrade these nodes: {}", outdated.join(", "))
+    warning.with_remedy(Remedy::manual(
+        "Finish the upgrade",
+        format!("upgrade these nodes: {}", outdated.join(", ")),
+    ))
 }

@@ -13,7 +13,7 @@ use percent_encoding::{AsciiSet, CONTROLS, utf8_percent_encode};
 use troupe_edge::Caller;
 use troupe_protocol::{
     access::{Principal, Role},
-    api::{WARNING_HEADER, Warning},
+    api::{Remedy, WARNING_HEADER, Warning, WarningScope},
     text::shortened,
 };
 use troupe_setup::{Finding, Findings};
@@ -57,11 +57,18 @@ pub(crate) struct Cautions(pub Vec<String>);
 
 /// The current findings as warnings; none for other callers than administrators.
 pub(crate) async fn warnings(state: &ApiState, principal: &Principal) -> Vec<Warning> {
-    let warning = |severity, text| Warning {
-        code: "setup_finding".to_owned(),
-        severity,
-        text,
-        subject: String::new(),
+    let warning = |severity, text: String| {
+        let remedy = Remedy::manual("Correct the setup", "change or remove the named object");
+        let mut warning = Warning::new(
+            "setup_finding",
+            WarningScope::Setup,
+            "The setup may not work as meant",
+            text,
+        )
+        .with_severity(severity);
+        // The text stays that of the finding, as the response to a change has it.
+        warning.remedy = Some(remedy);
+        warning
     };
     let findings = current(state, principal).await.unwrap_or_default();
     let (findings, mut warnings) = (by_severity(findings.values()), Vec::new());

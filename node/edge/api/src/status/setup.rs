@@ -1,7 +1,7 @@
 //! Warnings where the cluster differs from what its setup intends.
 
 use troupe_protocol::access::User;
-use troupe_protocol::api::{Severity, Warning};
+use troupe_protocol::api::{Remedy, RemedyAction, Severity, Warning, WarningScope};
 
 use crate::state::ApiState;
 
@@ -12,7 +12,16 @@ const WARNINGS_MAX: usize = 5;
 pub fn warnings(state: &ApiState) -> Vec<Warning> {
     let has_folder = !state.config.node.setup_folder.is_empty();
     let error = state.setups.folder_error().filter(|_| has_folder);
-    let mut warnings = Vec::from_iter(error.map(|text| warning("setup_folder", text, "")));
+    let mut warnings = Vec::new();
+    if let Some(reason) = error {
+        let remedy = Remedy::manual("Correct the files", "correct the files in node.setup_folder");
+        warnings.push(warning(
+            "setup_folder",
+            "The setup folder is not applied",
+            reason,
+            remedy,
+        ));
+    }
     for server in state
         .setups
         .waiting_servers()
@@ -20,37 +29,52 @@ pub fn warnings(state: &ApiState) -> Vec<Warning> {
         .iter()
         .take(WARNINGS_MAX)
     {
-        let step = match server.missing.first() {
-            Some(secret) => format!("run `troupe secret set {secret}`, and "),
-            None => String::new(),
+        let remedy = match server.missing.first() {
+            Some(secret) => {
+                let advice = format!("run `troupe secret set {secret}`, and apply the setup again");
+                Remedy::new(RemedyAction::SetSecret, "Set secret", advice).with_target(secret.as_str())
+            }
+            None => Remedy::manual("Apply the setup", "apply the setup again"),
         };
-        let text = format!(
-            "the server {} is disabled, because its setup lacked a secret; {step}apply the setup again",
+        let reason = format!(
+            "the server {} is disabled, because its setup lacked a secret",
             server.name
         );
-        warnings.push(warning("server_waits_for_secret", text, server.name.as_str()));
+        warnings.push(
+            warning(
+                "server_waits_for_secret",
+                "A server waits for its setup",
+                reason,
+                remedy,
+            )
+            .with_subject(server.name.as_str()),
+        );
     }
     let unprovisioned = state.access.unprovisioned_users().unwrap_or_default();
     warnings.extend(second_users(state, &unprovisioned));
     warnings.extend(unprovisioned_warning(state, &unprovisioned));
     let users = state.access.users();
-    let overriding = users.iter().filter_map(|user| override_text(state, user));
-    for text in overriding.take(WARNINGS_MAX) {
-        warnings.push(warning("user_inactive_at_provider", text, ""));
-    }
+    let overriding = users.iter().filter_map(|user| override_warning(state, user));
+    warnings.extend(overriding.take(WARNINGS_MAX));
     warnings
 }
 
 /// The warning about a user who is active against the identity provider's word.
-pub(crate) fn override_text(state: &ApiState, user: &User) -> Option<String> {
-    let overrides = state.access.overrides_provider(user).unwrap_or_default();
-    overrides.then(|| {
-        format!(
-            "the user `{0}` is active, but the identity provider has deactivated or deleted the user; activate the \
-             user there, or run `troupe user deactivate \"{0}\"`",
-            user.name
-        )
-    })
+pub(crate) fn override_warning(state: &ApiState, user: &User) -> Option<Warning> {
+    if !state.access.overrides_provider(user).unwrap_or_default() {
+        return None;
+    }
+    let name = &user.name;
+    let reason =
+        format!("the user `{name}` is active, but the identity provider has deactivated or deleted the user");
+    let advice = format!("activate the user there, or run `troupe user deactivate \"{name}\"`");
+    let remedy = Remedy::new(RemedyAction::OpenUsers, "Deactivate user", advice);
+    Some(warning(
+        "user_inactive_at_provider",
+        "A former user has access",
+        reason,
+        remedy,
+    ))
 }
 
 /// This node would not continue with the applied files as the leader.
@@ -58,10 +82,11 @@ pub(super) fn other_files_warning(state: &ApiState) -> Option<Warning> {
     let differs = state.setups.folder.differs() && state.setups.folder_error().is_none();
     differs.then(|| {
         let text = format!(
-            "the setup folder of the node {} differs from the applied files; give all nodes the same files",
+            "the setup folder of the node {} differs from the applied files",
             state.node_name
         );
-        warning("setup_folder", text, "")
+        let remedy = Remedy::manual("Copy the files", "give all nodes the same files");
+        warning("setup_folder", "The setup folders differ", text, remedy)
     })
 }
 
@@ -86,12 +111,17 @@ fn second_users(state: &ApiState, unprovisioned: &[User]) -> Vec<Warning> {
         } else {
             "the rules and groups"
         };
-        let text = format!(
-            "an account signed in as the user `{0}`, so {what} of `{name}` do not apply to it; if both are \
-             one person, run `troupe user link \"{name}\" --account \"{0}\"`",
-            second.name
-        );
-        Some(warning("account_not_linked", text, ""))
+        let account = &second.name;
+        let reason =
+            format!("an account signed in as the user `{account}`, so {what} of `{name}` do not apply to it");
+        let advice =
+            format!("if both are one person, run `troupe user link \"{name}\" --account \"{account}\"`");
+        Some(warning(
+            "account_not_linked",
+            "An account is not linked",
+            reason,
+            Remedy::manual("Link the account", advice),
+        ))
     });
     found.take(WARNINGS_MAX).collect()
 }
@@ -119,8 +149,7 @@ fn unprovisioned_warning(state: &ApiState, users: &[User]) -> Option<Warning> {
         }
     }
     let mut text = format!(
-        "these users have signed in but are not provisioned, so the identity provider cannot deactivate them: {}. \
-         Assign them to Troupe at the provider, and check that it sends the subject (oauth.subject_claim) as `externalId`",
+        "these users have signed in but are not provisioned, so the identity provider cannot deactivate them: {}",
         listed(&signed_in)
     );
     if !unmatched.is_empty() {
@@ -129,7 +158,13 @@ fn unprovisioned_warning(state: &ApiState, users: &[User]) -> Option<Warning> {
             listed(&unmatched)
         ));
     }
-    let mut found = warning("account_not_provisioned", text, "");
+    let advice = "assign them to Troupe at the provider, and check that it sends the subject (oauth.subject_claim) as `externalId`";
+    let mut found = warning(
+        "account_not_provisioned",
+        "Users are not provisioned",
+        text,
+        Remedy::manual("Provision the users", advice),
+    );
     // The accounts of further providers are never provisioned.
     if state.issuers.names().len() > 1 {
         found.severity = Severity::Info;
@@ -148,11 +183,6 @@ fn listed(names: &[String]) -> String {
     )
 }
 
-fn warning(code: &str, text: String, subject: &str) -> Warning {
-    Warning {
-        code: code.to_owned(),
-        severity: Severity::Warning,
-        text,
-        subject: subject.to_owned(),
-    }
+fn warning(code: &str, title: &str, reason: String, remedy: Remedy) -> Warning {
+    Warning::new(code, WarningScope::Setup, title, reason).with_remedy(remedy)
 }

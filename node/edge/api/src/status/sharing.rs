@@ -1,7 +1,7 @@
 //! What the callers of a server share, until someone chooses its sharing.
 
 use troupe_outbound::EraPolicy;
-use troupe_protocol::api::{Severity, Warning};
+use troupe_protocol::api::{Remedy, RemedyAction, Severity, Warning, WarningScope};
 use troupe_protocol::server::{Audience, Operation, ServerName};
 use troupe_protocol::upstream::UpstreamState;
 
@@ -11,22 +11,45 @@ use troupe_protocol::mcp::Era;
 /// Maximum number of notes in one status. The next ones follow when these are settled.
 const ADVISED_MAX: usize = 20;
 
-const ONE_PROCESS: &str = "all clients and users share the process, and what it keeps open. It gets neither a client's roots \
-                           nor its working folder. For a process per client, set --sharing per_session";
-const TWO_PROCESSES: &str = "all users share the process, and what it keeps open. It has tasks of MCP 2026-07-28, so older clients \
-                             that answer questions share a second process. For one process, set --sharing shared; for a \
-                             process per client, --sharing per_session";
-const NEEDS_MODERN: &str = "a call has failed because the shared process uses the legacy generation of MCP. If its tools return \
-                            `input_required`, set --generation modern; to keep it as it is, --generation legacy";
-const HAS_TASKS: &str = "all users share the process, which uses the legacy generation of MCP and so lacks its tasks of 2026-07-28. \
-                         For these, set --generation modern; if it keeps no state, --stateless";
-const NO_ROOTS: &str = "the process asks for the client's roots, but gets none: all clients and users share it. To pass the \
-                        roots of clients with sessions, set --sharing per_session; to keep one process, --sharing shared";
-const ONE_SESSION: &str = "all users share one session, and what the server keeps in it. For a session per user, set \
-                           --sharing per_principal; to keep one session, --sharing shared";
-const OWN_SESSIONS: &str = "each user gets a separate session. To share one session, set --sharing shared";
+/// The effect of a default, and the options that change it.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) struct SharingNote {
+    pub effect: &'static str,
+    pub advice: &'static str,
+}
 
-pub(crate) fn note(state: &ApiState, name: &ServerName, operation: &Operation) -> Option<&'static str> {
+const ONE_PROCESS: SharingNote = SharingNote {
+    effect: "all clients and users share the process, and what it keeps open. It gets neither a client's roots nor its \
+             working folder",
+    advice: "for a process per client, set --sharing per_session",
+};
+const TWO_PROCESSES: SharingNote = SharingNote {
+    effect: "all users share the process, and what it keeps open. It has tasks of MCP 2026-07-28, so older clients that \
+             answer questions share a second process",
+    advice: "for one process, set --sharing shared; for a process per client, --sharing per_session",
+};
+const NEEDS_MODERN: SharingNote = SharingNote {
+    effect: "a call has failed because the shared process uses the legacy generation of MCP",
+    advice: "if its tools return `input_required`, set --generation modern; to keep it as it is, --generation legacy",
+};
+const HAS_TASKS: SharingNote = SharingNote {
+    effect: "all users share the process, which uses the legacy generation of MCP and so lacks its tasks of 2026-07-28",
+    advice: "for these, set --generation modern; if it keeps no state, --stateless",
+};
+const NO_ROOTS: SharingNote = SharingNote {
+    effect: "the process asks for the client's roots, but gets none: all clients and users share it",
+    advice: "to pass the roots of clients with sessions, set --sharing per_session; to keep one process, --sharing shared",
+};
+const ONE_SESSION: SharingNote = SharingNote {
+    effect: "all users share one session, and what the server keeps in it",
+    advice: "for a session per user, set --sharing per_principal; to keep one session, --sharing shared",
+};
+const OWN_SESSIONS: SharingNote = SharingNote {
+    effect: "each user gets a separate session",
+    advice: "to share one session, set --sharing shared",
+};
+
+pub(crate) fn note(state: &ApiState, name: &ServerName, operation: &Operation) -> Option<SharingNote> {
     if operation.sharing_chosen == Some(true)
         || !operation.sharing.is_shared()
         || !operation.accounts.are_shared()
@@ -77,24 +100,33 @@ fn missing_generation(state: &ApiState, name: &ServerName, operation: &Operation
 pub(crate) fn advice(state: &ApiState) -> Vec<Warning> {
     let mut advice = Vec::new();
     for entry in state.registry.view().enabled() {
-        let warning = |code: &str, text: &str| Warning {
-            code: code.to_owned(),
-            severity: Severity::Info,
-            text: format!("{}: {text}", entry.name),
-            subject: entry.name.to_string(),
+        let warning = |code: &str, effect: &str, advice: &str| {
+            let name = entry.name.as_str();
+            Warning::new(code, WarningScope::Setup, name, effect)
+                .with_title_in_text()
+                .with_severity(Severity::Info)
+                .with_subject(name)
+                .with_remedy(Remedy::new(RemedyAction::EditServer, "Edit server", advice))
         };
         if let Some(note @ (NO_ROOTS | ONE_SESSION)) = note(state, &entry.name, &entry.operation) {
-            advice.push(warning("sharing_not_chosen", note));
+            advice.push(warning("sharing_not_chosen", note.effect, note.advice));
         }
         if needs_modern(state, &entry.name, &entry.operation) {
-            advice.push(warning("generation_not_chosen", NEEDS_MODERN));
+            advice.push(warning(
+                "generation_not_chosen",
+                NEEDS_MODERN.effect,
+                NEEDS_MODERN.advice,
+            ));
         }
         if let Some(chosen) = missing_generation(state, &entry.name, &entry.operation) {
-            let text = format!(
-                "--generation {chosen} has no effect, because the server lacks that generation of MCP. Update the server, or \
-                 set --generation auto"
+            let effect = format!(
+                "--generation {chosen} has no effect, because the server lacks that generation of MCP"
             );
-            advice.push(warning("generation_not_offered", &text));
+            advice.push(warning(
+                "generation_not_offered",
+                &effect,
+                "update the server, or set --generation auto",
+            ));
         }
     }
     advice.truncate(ADVISED_MAX);

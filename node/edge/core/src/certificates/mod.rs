@@ -17,7 +17,7 @@ use rustls::{
 };
 use secrecy::{ExposeSecret, SecretString};
 use troupe_certificates::{CertificateTarget, Challenges};
-use troupe_protocol::api::{CertificateStatus, Severity, Warning};
+use troupe_protocol::api::{CertificateStatus, Remedy, Severity, Warning, WarningScope};
 
 use certificate::challenge_key;
 pub use certificate::{Certificate, CertificateError};
@@ -138,25 +138,32 @@ impl CertificateStore {
     /// Problems that need attention.
     pub fn warnings(&self, now: Timestamp) -> Vec<Warning> {
         let state = self.0.read();
-        let warning = |code: &str, severity, text| Warning {
-            code: code.to_owned(),
-            severity,
-            text,
-            subject: String::new(),
+        let warning = |code: &str, severity, text: String| {
+            let remedy = Remedy::manual(
+                "Replace certificate",
+                "replace the certificate, or correct [edge.tls]",
+            );
+            Warning::new(code, WarningScope::Node, "The certificate needs renewal", text)
+                .with_severity(severity)
+                .with_remedy(remedy)
         };
         let refused = state.failure.as_ref().map(|failure| {
             let text = format!("the TLS certificate was not renewed ({failure})");
             warning("certificate_failed", Severity::Warning, text)
         });
         let expiry = state.current.as_ref().and_then(|current| {
-            let (left, expires_at) = (current.expires_at.duration_since(now), current.expires_at);
+            let left = current.expires_at.duration_since(now);
             let lifetime = current.expires_at.duration_since(current.valid_from);
             if left <= SignedDuration::ZERO {
-                let text = format!("the TLS certificate expired at {expires_at}; replace the certificate");
+                let text = "the TLS certificate has expired".to_owned();
                 return Some(warning("certificate_expired", Severity::Error, text));
             }
             let is_soon = left < EXPIRY_WARNING_MAX.min(lifetime / EXPIRY_WARNING_PART);
-            let text = format!("the TLS certificate expires at {expires_at}; replace the certificate");
+            let text = format!(
+                "the TLS certificate expires in {} d {} h",
+                left.as_hours() / 24,
+                left.as_hours() % 24
+            );
             is_soon.then(|| warning("certificate_expires", Severity::Warning, text))
         });
         refused.into_iter().chain(expiry).collect()

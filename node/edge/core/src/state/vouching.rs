@@ -5,7 +5,7 @@ use troupe_identity::issuer::TokenError;
 use troupe_policy::audit::Act;
 use troupe_protocol::{
     access::{Principal, Role},
-    api::{Severity, Warning},
+    api::{Remedy, Severity, Warning, WarningScope},
 };
 
 use crate::{ApiResult, EdgeState};
@@ -68,13 +68,18 @@ impl EdgeState {
         if self.issuers.is_empty() || self.config.oauth.sign_in_age_max().is_some() {
             return None;
         }
-        Some(Warning {
-            code: "keys_outlive_accounts".to_owned(),
-            severity: Severity::Info,
-            text: "API keys keep working after the authorization server deletes their owner; set \
-                   oauth.sign_in_age_ms_max, such as 1209600000 (14 days), to end these keys"
-                .to_owned(),
-            subject: String::new(),
-        })
+        let reason = "API keys keep working after the authorization server deletes their owner";
+        let advice = "set oauth.sign_in_age_ms_max, such as 1209600000 (14 days), to end these keys";
+        let warning = Warning::new(
+            "keys_outlive_accounts",
+            WarningScope::Setup,
+            "Keys outlive accounts",
+            reason,
+        );
+        Some(
+            warning
+                .with_severity(Severity::Info)
+                .with_remedy(Remedy::manual("Limit their age", advice)),
+        )
     }
 }

@@ -43,6 +43,7 @@ mod screened;
 mod server;
 mod trials;
 
+pub(in crate::upstream) use error_message::cause_of_unsent;
 pub(super) use instructions::StoredInstructions;
 pub use placement::HomeProcesses;
 pub(in crate::upstream) use server::Target;

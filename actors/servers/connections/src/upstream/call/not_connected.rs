@@ -10,7 +10,7 @@ use troupe_protocol::error::Code;
 use troupe_runtime::{Deadline, trace};
 
 use super::connection_key::OnBehalfOf;
-use super::handle::{UpstreamHandle, UpstreamsHandle};
+use super::handle::{UpstreamHandle, UpstreamsHandle, cause_of_unsent};
 use super::pooled_server::outcome_of;
 
 impl UpstreamsHandle {
@@ -66,7 +66,8 @@ impl UpstreamsHandle {
         if is_refusal {
             return connection_pool.gate.end_early(call, error.code());
         }
-        let Some(method) = connection_pool.gate.record_unsent(call, error.code()) else {
+        let cause = cause_of_unsent(connection_pool, call.server, error);
+        let Some(method) = connection_pool.gate.record_unsent(call, error.code(), cause) else {
             return;
         };
         if let Some(step) = trace::current() {

@@ -253,7 +253,7 @@ impl Caller<'_> {
                 Err(error) if is_to_start(&self.kept.get(id, None).await?) => {
                     // Another caller may have given the call to a runner, which this node does not know yet.
                     if self.kept.withdraw(id).await? {
-                        order.record_unsent(self.pool, self.params, error.code());
+                        order.record_unsent(self.pool, self.params, &error);
                         return Err(error);
                     }
                 }

@@ -10,7 +10,6 @@ use serde_json::value::{RawValue, to_raw_value};
 use troupe_outbound::UpstreamError;
 use troupe_policy::{CallContext, CallSource};
 use troupe_protocol::access::{Principal, Via};
-use troupe_protocol::error::Code;
 use troupe_protocol::jsonrpc::edit;
 use troupe_protocol::long_call::LongCallId;
 use troupe_protocol::mcp::{ClientCapabilities, LogLevel, method};
@@ -20,7 +19,7 @@ use troupe_runtime::{Deadline, OpaqueArc};
 use crate::upstream::call::calls::CallerId;
 use crate::upstream::call::connection_key::ConnectionKey;
 use crate::upstream::call::connection_pool::UpstreamConnectionPool;
-use crate::upstream::call::handle::{Target, UpstreamHandle};
+use crate::upstream::call::handle::{Target, UpstreamHandle, cause_of_unsent};
 use crate::upstream::messages::CallOptions;
 use crate::upstream::placed::PlacedServer;
 
@@ -75,7 +74,7 @@ impl Order {
         &self,
         connection_pool: &UpstreamConnectionPool,
         params: &RawValue,
-        code: Code,
+        error: &UpstreamError,
     ) {
         let named = to_raw_value(&json!({ "name": edit::string_member(params, "name") })).ok();
         let request = CallContext::new(
@@ -85,7 +84,8 @@ impl Order {
             method::TOOLS_CALL,
             named.as_deref(),
         );
-        connection_pool.gate.record_unsent(&request, code);
+        let cause = cause_of_unsent(connection_pool, &self.server, error);
+        connection_pool.gate.record_unsent(&request, error.code(), cause);
     }
 
     /// The server over the caller's connection.

@@ -284,7 +284,7 @@ impl Runner {
     }
 
     fn unsent(&self, pool: &Pool, error: UpstreamError) -> Outcome {
-        self.job.order.record_unsent(pool, &self.job.params, error.code());
+        self.job.order.record_unsent(pool, &self.job.params, &error);
         Outcome {
             reply: Err(error),
             era: Era::Modern,

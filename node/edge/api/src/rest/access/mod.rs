@@ -36,7 +36,7 @@ use troupe_setup::references::{Refers, Target};
 use utoipa_axum::{router::OpenApiRouter, routes};
 
 use crate::state::ApiState;
-use crate::status::{findings::Cautions, setup::override_text};
+use crate::status::{findings::Cautions, setup::override_warning};
 
 pub fn routes() -> OpenApiRouter<ApiState> {
     OpenApiRouter::new()
@@ -122,7 +122,7 @@ async fn change_user(
     let changed = state.access.change_user(&name, patch).await;
     audited.ended(&changed);
     let user = changed?;
-    let mut cautions = Vec::from_iter(override_text(&state, &user));
+    let mut cautions = Vec::from_iter(override_warning(&state, &user).map(|warning| warning.text));
     if let Some(before) = before {
         for group in state.access.provisioned_groups().unwrap_or_default() {
             if before.groups.contains(&group) != user.groups.contains(&group) {

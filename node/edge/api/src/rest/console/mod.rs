@@ -7,6 +7,7 @@ mod doctor;
 mod history;
 mod observe;
 mod overview;
+mod root_causes;
 
 use utoipa_axum::{router::OpenApiRouter, routes};
 

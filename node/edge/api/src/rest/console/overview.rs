@@ -1,27 +1,24 @@
 //! The nodes, servers and warnings of the whole cluster.
 
-use std::cmp::Reverse;
-
 use axum::{Json, extract::State};
 use troupe_edge::Caller;
+use troupe_monitoring::history::outage_warning;
 use troupe_protocol::{
-    api::{Severity, Warning},
-    cluster::{ClusterStatus, ClusterWarning, MemberState},
+    cluster::MemberState,
     console::{Attention, NodeFigures, NodeOverview, Overview, ServerPlace},
-    health::HealthStatus,
     server::Audience,
-    text::shortened,
 };
 
+use super::root_causes::without_effects;
 use crate::disk::DiskSpace;
 use crate::everywhere::{Scope, as_it_is};
 use crate::metrics::process;
 use crate::state::ApiState;
 use crate::status;
-use crate::status::cluster::warnings_of;
+use crate::status::offers::offer_without_tools;
+use crate::status::warnings::shared_warnings;
 
 const WARNINGS_MAX: usize = 100;
-const REASON_CHARS_MAX: usize = 300;
 
 /// Returns the nodes with their resources, the node of each server, and the warnings of the whole cluster. For one
 /// node, only the figures and warnings of that node.
@@ -73,21 +70,21 @@ pub(super) async fn show_overview(
     }));
     overview.nodes.sort_by(|a, b| a.name.cmp(&b.name));
     if matches!(scope, Scope::Everywhere { .. }) {
-        overview.warnings = of_cluster(&state, state.cluster.status().await);
+        let shared = shared_warnings(&state, &state.cluster.status().await).await;
+        overview.warnings.extend(shared.into_iter().map(Attention::from));
         overview.warnings.extend(status::call_warnings(&state).await);
         let findings = status::findings::warnings(&state, &caller.principal).await;
         overview
             .warnings
             .extend(findings.into_iter().map(Attention::from));
-        add_servers(&state, Audience::of(&caller.principal), &mut overview);
+        add_servers(&state, Audience::of(&caller.principal), &mut overview).await;
     }
     of_nodes.sort_by_key(|found| found.node);
     overview
         .warnings
         .extend(without_repetitions(&of_nodes, figures.len()));
-    overview
-        .warnings
-        .sort_by_key(|found| Reverse(found.warning.severity));
+    overview.warnings = without_effects(&overview.warnings, state.node_id);
+    overview.warnings.sort_by_key(|found| found.warning.harm_order());
     overview.warnings.truncate(WARNINGS_MAX);
     Json(overview)
 }
@@ -117,55 +114,25 @@ fn without_repetitions(all: &[Attention], nodes: usize) -> Vec<Attention> {
     merged.collect()
 }
 
-fn of_cluster(state: &ApiState, mut cluster: ClusterStatus) -> Vec<Attention> {
-    // A missing node is one problem.
-    if cluster
-        .warnings
-        .iter()
-        .any(|warning| matches!(warning, ClusterWarning::MemberDown { .. }))
-    {
-        cluster
-            .warnings
-            .retain(|warning| !matches!(warning, ClusterWarning::UnderReplicated { .. }));
-    }
-    let warnings = status::link_warnings(state, &cluster).chain(warnings_of(&cluster));
-    let warnings = warnings.chain(status::held_tools_warning(&state.guards.held()));
-    warnings
-        .chain(status::sharing::advice(state))
-        .chain(state.catalogs.warnings())
-        .chain(state.placement.warnings())
-        .chain(status::setup::warnings(state))
-        .map(Attention::from)
-        .collect()
-}
-
-fn add_servers(state: &ApiState, audience: Audience, overview: &mut Overview) {
-    let (registry, health, membership) = (
-        state.registry.view(),
-        state.health.view(),
-        state.cluster.membership(),
-    );
-    for entry in registry.enabled() {
-        let (name, report) = (entry.name.to_string(), health.get(&entry.name));
-        let is_failing = overview
-            .warnings
-            .iter()
-            .any(|found| found.warning.code == Warning::CALLS_FAILING && found.warning.subject == name);
-        if let Some(report) = report.filter(|report| report.status == HealthStatus::Offline) {
-            let reason = report.last_error.as_deref().unwrap_or("no response");
-            let reason = audience.message(reason, entry.operation.transport.as_ref());
+async fn add_servers(state: &ApiState, audience: Audience, overview: &mut Overview) {
+    let failing = state.history.failing_servers().await;
+    let health = state.health.view();
+    let membership = state.cluster.membership();
+    for entry in state.registry.view().enabled() {
+        let name = entry.name.as_str();
+        let report = health.get(&entry.name);
+        if let Some(report) = report.filter(|report| report.has_outage()) {
+            let messages = audience.messages(entry.operation.transport.as_ref());
+            let offer = offer_without_tools(state, entry);
             // Its calls fail for the same reason.
             overview.warnings.retain(|found| found.warning.subject != name);
-            overview.warnings.push(Attention::from(Warning {
-                code: "servers_offline".to_owned(),
-                severity: Severity::Warning,
-                text: format!("{name} is offline: {}", shortened(&reason, REASON_CHARS_MAX)),
-                subject: name.clone(),
-            }));
+            overview
+                .warnings
+                .push(outage_warning(name, &offer, report, &messages));
         }
         overview.servers.push(ServerPlace {
-            is_failing,
-            name,
+            name: name.to_owned(),
+            is_failing: failing.contains(name),
             status: report.map(|report| report.status).unwrap_or_default(),
             node: state.upstreams.node_of(&entry.name, &membership),
         });

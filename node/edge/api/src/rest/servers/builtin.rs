@@ -118,6 +118,7 @@ pub async fn detail(state: &ApiState) -> Option<ServerDetail> {
         proposed_permissions: None,
         placement: None,
         sharing_note: None,
+        sharing_effect: None,
         accounts_disconnected: None,
         official,
         versions: vec![summary.version.clone()],

@@ -340,7 +340,10 @@ pub(super) async fn detail_of(
                 .as_ref()
                 .and_then(|entry| state.registry.installed_package(entry));
         }
-        detail.sharing_note = sharing::note(state, name, &detail.operation).map(str::to_owned);
+        if let Some(note) = sharing::note(state, name, &detail.operation) {
+            detail.sharing_note = Some(format!("{}; {}", note.effect, note.advice));
+            detail.sharing_effect = Some(note.effect.to_owned());
+        }
         // As in the console, nodes are shown to operators.
         if caller.principal.may(Role::Operator) {
             detail.placement = state.placement.describe(name);

@@ -1,4 +1,5 @@
-//! What the call record keeps of a server's error message. Operators read it, so it must not tell what a person has sent.
+//! What the call record keeps of a server's error: its HTTP status and its message. Operators read the message, so it must not tell what
+//! a person has sent.
 
 use std::collections::HashMap;
 use std::sync::LazyLock;
@@ -7,14 +8,18 @@ use std::time::Duration;
 use regex::{Captures, Regex};
 use serde_json::Value;
 use serde_json::value::RawValue;
+use troupe_outbound::UpstreamError;
+use troupe_outbound::http_error::HttpError;
+use troupe_policy::CallCause;
 use troupe_protocol::guard::SensitiveData::{Card, Email, Iban, Secret};
 use troupe_protocol::jsonrpc::{RawReply, edit};
-use troupe_protocol::server::Audience;
+use troupe_protocol::server::{Audience, ServerName, Transport};
 use troupe_protocol::text::shortened;
 use troupe_runtime::Deadline;
 use troupe_secrets::sensitive::{Masker, Purpose};
 
 use super::server::{Target, UpstreamHandle};
+use crate::upstream::call::connection_pool::UpstreamConnectionPool;
 use crate::upstream::sources;
 
 const KEPT_CHARS_MAX: usize = 200;
@@ -26,8 +31,12 @@ const ARGUMENT: &str = "[argument]";
 const SECRETS_WITHIN: Duration = Duration::from_secs(1);
 
 impl UpstreamHandle {
-    /// `None` if the server's output is private: that of a person's own connection, or about a person's documents.
-    pub(super) async fn error_message(&self, reply: &RawReply, params: Option<&RawValue>) -> Option<String> {
+    /// Without a message if the server's output is private: that of a person's own connection, or about a person's documents.
+    pub(super) async fn cause_of(
+        &self,
+        reply: &Result<RawReply, UpstreamError>,
+        params: Option<&RawValue>,
+    ) -> CallCause {
         let (pool, key) = match &self.target {
             Target::Live {
                 connection_pool,
@@ -35,23 +44,84 @@ impl UpstreamHandle {
                 ..
             } => (connection_pool, &pooled_server.connection_key),
             Target::Placed(placed) => (placed.connection_pool(), placed.connection_key()),
-            Target::Builtin(_) => return None,
+            Target::Builtin(_) => return CallCause::default(),
         };
-        let message = key.identity.is_shared().then(|| message_of(reply))??;
         let name = self.name();
-        let (log, transport) = (pool.logs.of(name), pool.servers.find(name)?.transport?);
+        let is_shared = key.identity.is_shared();
+        let reply = match reply {
+            Ok(reply) => reply,
+            Err(error) => return cause_of_failure(pool, name, error, params, is_shared),
+        };
+        let mut cause = CallCause::default();
+        let Some((message, transport)) = message_of(reply).zip(transport_of(pool, name)) else {
+            return cause;
+        };
+        // These results are Troupe's own. What another tool says of HTTP may be about any site.
+        if matches!(transport, Transport::OpenApi { .. }) {
+            cause.http_status = troupe_adapters::openapi::error_status(&message);
+        }
+        if !is_shared {
+            return cause;
+        }
+        let log = pool.logs.of(name);
         if pool.pooled_server(name).is_none() {
             // Another node runs the server, so the log does not know its secrets yet.
             let deadline = Deadline::within(SECRETS_WITHIN);
             let endpoint = sources::resolve(name, &transport, &*pool.secrets, &pool.bearers, deadline).await;
-            log.redact(endpoint.ok()?.secrets());
+            let Ok(endpoint) = endpoint else {
+                return cause;
+            };
+            log.redact(endpoint.secrets());
         }
-        let message = shortened(&log.clean(&message), SEARCHED_CHARS_MAX);
-        Some(masked(
-            Audience::Others.message(&message, Some(&transport)),
-            params,
-        ))
+        cause.message = Some(for_operators(&log.clean(&message), &transport, params));
+        cause
     }
+}
+
+/// The cause of a call that got no connection.
+pub(in crate::upstream) fn cause_of_unsent(
+    pool: &UpstreamConnectionPool,
+    name: &ServerName,
+    error: &UpstreamError,
+) -> CallCause {
+    // A process may be a person's own, and the error quotes its output.
+    let is_process = matches!(transport_of(pool, name), Some(Transport::Stdio { .. }));
+    cause_of_failure(pool, name, error, None, !is_process && !pool.is_personal(name))
+}
+
+/// The node with the connection has removed the server's secrets from the error.
+fn cause_of_failure(
+    pool: &UpstreamConnectionPool,
+    name: &ServerName,
+    error: &UpstreamError,
+    params: Option<&RawValue>,
+    is_shared: bool,
+) -> CallCause {
+    let mut cause = CallCause::default();
+    let Some((mut message, transport)) = error.server_reason().zip(transport_of(pool, name)) else {
+        return cause;
+    };
+    if !matches!(transport, Transport::Stdio { .. })
+        && let Some(error) = HttpError::find_in(message)
+    {
+        cause.http_status = Some(error.status);
+        message = error.body;
+    }
+    // With these, the request has not entered the caller's session.
+    let concerns_all = matches!(cause.http_status, Some(401 | 502..=504)) && !pool.is_personal(name);
+    if (is_shared || concerns_all) && !message.is_empty() {
+        cause.message = Some(for_operators(message, &transport, params));
+    }
+    cause
+}
+
+fn transport_of(pool: &UpstreamConnectionPool, name: &ServerName) -> Option<Transport> {
+    pool.servers.find(name)?.transport
+}
+
+fn for_operators(message: &str, transport: &Transport, params: Option<&RawValue>) -> String {
+    let message = shortened(message, SEARCHED_CHARS_MAX);
+    masked(Audience::Others.message(&message, Some(transport)), params)
 }
 
 fn message_of(reply: &RawReply) -> Option<String> {

@@ -218,9 +218,9 @@ impl UpstreamHandle {
         reply: &Result<RawReply, UpstreamError>,
         request: &CallContext<'_>,
     ) {
-        if let Some(error) = reply.as_ref().ok().filter(|reply| is_server_error(reply)) {
-            permit.note_error(boxed(|| self.error_message(error, request.params())).await);
-            if boxed(|| self.lacks_tool(request)).await {
+        if reply.as_ref().map_or(true, is_server_error) {
+            permit.note_cause(boxed(|| self.cause_of(reply, request.params())).await);
+            if reply.is_ok() && boxed(|| self.lacks_tool(request)).await {
                 permit.refuse(Code::ToolNotFound);
             }
         }

@@ -1,0 +1,138 @@
+//! The remedy that fits a cause. Pure.
+
+use troupe_policy::OTHER;
+use troupe_protocol::access::SecretName;
+use troupe_protocol::api::{Remedy, RemedyAction};
+use troupe_protocol::call_fault::UNKNOWN_CLIENT;
+use troupe_protocol::error::Code;
+
+use super::offer::{Offer, ServerKind};
+
+/// For failed calls or health checks. Errors of tools and cancellations have no code.
+pub fn for_server(server: &str, offer: &Offer, code: Option<Code>, http_status: Option<u16>) -> Remedy {
+    let edit = |label: &str, what: &str| {
+        let advice = format!("{what} with `troupe server set {server}`");
+        Remedy::new(RemedyAction::EditServer, label, advice)
+    };
+    if let Some(secret) = &offer.missing_secret {
+        return set_secret("Set secret", secret);
+    }
+    match (http_status, &offer.credentials) {
+        (Some(401 | 403), Some(secret)) => return set_secret("Replace secret", secret),
+        (Some(401 | 403), None) => return edit("Edit credentials", "set valid credentials"),
+        (Some(300..=399 | 404 | 405 | 410), _) => return edit("Edit URL", "correct the URL"),
+        (Some(402 | 429), _) => {
+            return Remedy::manual("Check the quota", "raise the quota or credit at the provider");
+        }
+        _ => {}
+    }
+    match (code, offer.kind) {
+        (Some(Code::UpstreamNeedsLogin | Code::LoginFailed), _) => Remedy::new(
+            RemedyAction::LogIn,
+            "Log in",
+            format!("run `troupe server login {server}`"),
+        ),
+        (Some(Code::ToolHeld), _) => review_tool_changes(),
+        (Some(Code::ServerStays), _) => {
+            let advice = format!("start its node, or run `troupe server move {server} NODE --leave-files`");
+            Remedy::new(RemedyAction::OpenServer, "Move server", advice)
+        }
+        (Some(Code::SecretSourceUnavailable), _) => {
+            Remedy::manual("Check the secret source", "make it reachable for all nodes")
+        }
+        (Some(Code::MessageTooLarge), _) => Remedy::manual(
+            "Raise the size limit",
+            "raise upstream.message_bytes_max on all nodes",
+        ),
+        (Some(Code::ConnectionsFull), _) => Remedy::manual(
+            "Allow more connections",
+            "raise upstream.connections_per_server_max on all nodes",
+        ),
+        (Some(Code::NoQuorum | Code::NodeUnreachable | Code::VaultSealed), _) => check_nodes(),
+        (Some(Code::SecretNotFound | Code::InvalidSecretTemplate | Code::SecretReferenceDenied), _) => {
+            edit("Edit credentials", "correct the reference to the secret")
+        }
+        (
+            Some(Code::NoTransport | Code::OpenApiInvalid | Code::GrpcInvalid | Code::UpstreamOverloaded),
+            ServerKind::Process | ServerKind::Url,
+        ) => edit("Edit server", "correct its settings"),
+        // The process does not start.
+        (Some(Code::CommandNotFound | Code::UpstreamUnreachable), ServerKind::Process) => {
+            edit("Edit command", "repair the program, or change the command")
+        }
+        (_, ServerKind::Process) => {
+            let advice = format!(
+                "run `troupe server restart {server}`; if that does not help, see `troupe server log {server}`"
+            );
+            Remedy::new(RemedyAction::RestartServer, "Restart", advice)
+        }
+        (_, ServerKind::Url) => Remedy::manual(
+            "Check the service",
+            "repair the service at the URL, or tell its provider",
+        ),
+        (_, ServerKind::Builtin) => Remedy::new(
+            RemedyAction::OpenServer,
+            "Review calls",
+            format!("see `troupe call list --server {server}`"),
+        ),
+    }
+}
+
+fn set_secret(label: &str, secret: &SecretName) -> Remedy {
+    if secret.source_reference().is_some() {
+        return Remedy::manual(label, format!("store a valid value of {secret} at its source"));
+    }
+    Remedy::new(
+        RemedyAction::SetSecret,
+        label,
+        format!("run `troupe secret set {secret}`"),
+    )
+    .with_target(secret.as_str())
+}
+
+/// For tools that a guard holds back.
+pub fn review_tool_changes() -> Remedy {
+    let advice =
+        "compare the definitions with `troupe guard changes`, and accept them with `troupe guard accept`";
+    Remedy::new(RemedyAction::OpenToolChanges, "Review changes", advice)
+}
+
+pub fn check_nodes() -> Remedy {
+    Remedy::new(
+        RemedyAction::OpenNode,
+        "Check nodes",
+        "see `troupe node list` and `troupe log`",
+    )
+}
+
+/// For a client whose requests Troupe refuses with this code.
+pub fn for_client(client: &str, code: Option<Code>) -> Remedy {
+    let (label, advice) = match code {
+        Some(Code::Unauthenticated) => (
+            "Replace key",
+            "give the client a new key from `troupe key add`, or stop the client",
+        ),
+        Some(Code::LimitReached) => (
+            "Raise limit",
+            "find the limit with `troupe limit usage`, and raise it with `troupe limit set`",
+        ),
+        Some(Code::AccessDenied | Code::Forbidden) => (
+            "Review access",
+            "see `troupe access matrix` and `troupe access explain`",
+        ),
+        Some(Code::AccountNeeded) => {
+            return Remedy::manual("Log in", "the person must connect their own account");
+        }
+        _ => (
+            "Review requests",
+            "see `troupe call list --outcome refused`, and correct the client",
+        ),
+    };
+    if [UNKNOWN_CLIENT, OTHER].contains(&client) {
+        return Remedy::manual(
+            "Find the client",
+            "correct or stop the program that sends these requests",
+        );
+    }
+    Remedy::new(RemedyAction::OpenClient, label, advice).with_target(client)
+}

@@ -1,0 +1,83 @@
+//! What the judge of calls needs to know of the servers.
+
+use troupe_monitoring::history::{Offer, Offers, ServerKind};
+use troupe_protocol::access::SecretName;
+use troupe_protocol::health::HealthStatus;
+use troupe_protocol::server::{ServerEntry, Transport, name::BUILTIN_SERVER};
+use troupe_protocol::time::Timestamp;
+
+use crate::state::ApiState;
+
+/// Tells the judge of calls which servers and tools exist.
+pub fn offer_to_history(state: &ApiState) {
+    let weak = state.downgrade();
+    let offers = move || weak.upgrade().as_ref().map(offers_of).unwrap_or_default();
+    state.history.follow_offers(Box::new(offers));
+}
+
+fn offers_of(state: &ApiState) -> Offers {
+    let held = state.guards.held();
+    let mut offers = Offers::new();
+    for entry in state.registry.view().enabled() {
+        let mut offer = offer_without_tools(state, entry);
+        offer.has_held_tools = held.contains_key(&entry.name);
+        offers.insert(entry.name.to_string(), offer);
+    }
+    for tool in state.router.all_tools() {
+        // Each personal account has its own list.
+        if let Some(offer) = offers.get_mut(&*tool.server)
+            && !offer.has_personal_accounts
+        {
+            offer.tools.insert(tool.name.clone());
+        }
+    }
+    offers.insert(BUILTIN_SERVER.to_owned(), Offer::default());
+    offers
+}
+
+pub(crate) fn offer_without_tools(state: &ApiState, entry: &ServerEntry) -> Offer {
+    let micros = |at: Timestamp| at.as_jiff().as_microsecond();
+    let operation = &entry.operation;
+    let mut offer = Offer {
+        kind: if operation.is_process() {
+            ServerKind::Process
+        } else {
+            ServerKind::Url
+        },
+        since_us: micros(entry.created_at),
+        has_long_calls: operation.has_long_calls(),
+        has_personal_accounts: state.upstreams.has_personal_accounts(&entry.name),
+        credentials: credentials_of(entry),
+        changed_us: micros(entry.updated_at).max(operation.restarted_at.map_or(0, micros)),
+        ..Offer::default()
+    };
+    for secret in operation.transport.iter().flat_map(Transport::secrets) {
+        match state.vault.info(&secret) {
+            Some(info) => offer.changed_us = offer.changed_us.max(micros(info.updated_at)),
+            None if secret.source_reference().is_some() || secret.account_value().is_some() => {}
+            None => offer.missing_secret = Some(secret),
+        }
+    }
+    if let Some(report) = state.health.report(&entry.name) {
+        offer.outage_ended_us = report.outage_ended_at.map_or(0, micros);
+        if report.status == HealthStatus::Online {
+            offer.checked_us = report.last_probe.map_or(0, micros);
+        }
+    }
+    offer
+}
+
+/// The secret in the header `Authorization`, or else the server's only secret. Values that were given with the server are changed
+/// there, although Troupe stores them as secrets too.
+fn credentials_of(entry: &ServerEntry) -> Option<SecretName> {
+    let transport = entry.operation.transport.as_ref()?;
+    let header = transport
+        .templates()
+        .find(|(name, _)| name.eq_ignore_ascii_case("authorization"));
+    let secrets = header.map_or_else(|| transport.secrets(), |(_, template)| template.secrets());
+    let [secret] = secrets.as_slice() else {
+        return None;
+    };
+    let is_own = secret.as_str().starts_with(&format!("server/{}/", entry.name));
+    (!is_own && secret.account_value().is_none()).then(|| secret.clone())
+}

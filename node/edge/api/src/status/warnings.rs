@@ -1,0 +1,216 @@
+//! Collects the warnings of the node's parts.
+
+use std::collections::BTreeMap;
+
+use troupe_backup::LastBackup;
+use troupe_monitoring::history::review_tool_changes;
+use troupe_protocol::{
+    api::{Remedy, RemedyAction, Severity, Warning, WarningScope},
+    cluster::{ClusterStatus, LinkState},
+    error::Code,
+    observe::ActorReport,
+    record::UnreadableRecord,
+    server::ServerName,
+};
+use troupe_runtime::warnings::warnings;
+
+use super::cluster::warnings_of;
+use super::{setup, sharing, withdrawal};
+use crate::capacity::{self, Usage};
+use crate::disk::DiskSpace;
+use crate::state::ApiState;
+
+/// Maximum number of servers that a warning names.
+const SERVERS_SHOWN_MAX: usize = 5;
+
+/// The warnings that other nodes may not have, most harmful first.
+pub fn own_warnings(state: &ApiState, reports: &[ActorReport]) -> Vec<Warning> {
+    let mut warnings = warnings(reports, &state.router.status().model);
+    warnings.extend(troupe_edge::withdrawals::warning(state));
+    warnings.extend(withdrawal::own_warning(state));
+    warnings.extend(backup_warning(&state.backups.last()));
+    warnings.extend(state.compaction.warning());
+    warnings.extend(DiskSpace::of(state.store.folder()).and_then(DiskSpace::warning));
+    warnings.extend(capacity::usage(state).into_iter().filter_map(Usage::warning));
+    warnings.extend(state.vault.sources().outages().filter_map(secret_source_warning));
+    warnings.extend(state.vault.lacks_key().then(absent_key_warning));
+    warnings.extend(state.lasting_keys_warning());
+    warnings.extend(setup::other_files_warning(state));
+    warnings.extend(state.language_model.warnings());
+    warnings.extend(state.events.webhook_warning());
+    warnings.extend(state.events.delivery_warnings());
+    match &state.certificates {
+        Some(certificates) => warnings.extend(certificates.warnings(jiff::Timestamp::now())),
+        None => warnings.extend(state.config.edge.is_unencrypted().then(unencrypted_warning)),
+    }
+    warnings.extend(unreadable_warning(
+        &state.store.unreadable_records().unwrap_or_default(),
+    ));
+    warnings.sort_by_key(Warning::harm_order);
+    warnings
+}
+
+/// The warnings that any node can give, apart from those about calls and health checks.
+pub(crate) async fn shared_warnings(state: &ApiState, cluster: &ClusterStatus) -> Vec<Warning> {
+    let mut warnings = warnings_of(cluster, &withdrawal::of_members(state, cluster).await);
+    warnings.extend(timings_warning(cluster));
+    warnings.extend(distance_warning(state, cluster));
+    warnings.extend(held_tools_warning(&state.guards.held()));
+    warnings.extend(sharing::advice(state));
+    warnings.extend(state.catalogs.warnings());
+    warnings.extend(state.placement.warnings());
+    warnings.extend(setup::warnings(state));
+    warnings
+}
+
+/// Names the farthest node, if the timings do not suit it.
+fn distance_warning(state: &ApiState, cluster: &ClusterStatus) -> Option<Warning> {
+    let members = cluster.members.iter().map(|known| &known.member);
+    let distances = members.filter_map(|member| Some((state.cluster.distance(member.id)?, &member.name)));
+    let (distance, name) = distances.max()?;
+    let round_trip_ms = distance.as_millis() as u64;
+    let timing = state.config.cluster.timing();
+    let (round_trip_ms_max, advised) = (timing.round_trip_ms_max(), timing.for_round_trip(round_trip_ms));
+    (round_trip_ms > round_trip_ms_max).then(|| {let reason = format!(
+            "a round trip to node {name} takes {round_trip_ms} ms, but the timings of the cluster allow \
+             {round_trip_ms_max} ms, so elections and leases may fail");
+let advice = format!("stop all nodes, and set cluster.election_timeout_ms to {} and cluster.stall_tolerance_ms to {} on each", advised.election_timeout_ms, advised.stall_tolerance_ms);
+Warning::new(Warning::DISTANT_NODE, WarningScope::Node, format!("{name} is too far away"), reason).with_remedy(Remedy::manual("Change the timings", advice))})
+}
+
+/// Nodes with different timings refuse their link, which otherwise looks like a fault of the network.
+fn timings_warning(cluster: &ClusterStatus) -> Option<Warning> {
+    let code = Code::ClusterSettingsDiffer.to_string();
+    cluster.members.iter().find_map(|known| {
+        let link = known.link.as_ref().filter(|link| link.state != LinkState::Up)?;
+        let reason = link.last_error.as_ref().filter(|error| error.contains(&code))?;
+        let reason = format!(
+            "node {} has other timings than this node: {reason}",
+            known.member.name
+        );
+        let warning = Warning::new(
+            Warning::TIMINGS_DIFFER,
+            WarningScope::Cluster,
+            "Nodes refuse their link",
+            reason,
+        );
+        let remedy = Remedy::manual(
+            "Change the timings",
+            "give all nodes the same timings in [cluster]",
+        );
+        Some(warning.with_severity(Severity::Error).with_remedy(remedy))
+    })
+}
+
+fn unreadable_warning(records: &[UnreadableRecord]) -> Option<Warning> {
+    let subject = match records.len() {
+        0 => return None,
+        1 => "1 stored record was".to_owned(),
+        count => format!("{count} stored records were"),
+    };
+    let warning = Warning::new(
+        "unreadable_records",
+        WarningScope::Node,
+        "Unreadable records",
+        format!("{subject} skipped as unreadable"),
+    );
+    let advice = "upgrade this node, or export and remove unreadable records with `troupe record`";
+    Some(warning.with_remedy(Remedy::new(RemedyAction::OpenNode, "Review records", advice)))
+}
+
+fn held_tools_warning(held: &BTreeMap<ServerName, u32>) -> Option<Warning> {
+    let tools = match held.values().sum::<u32>() {
+        0 => return None,
+        1 => "1 tool is".to_owned(),
+        count => format!("{count} tools are"),
+    };
+    let servers: Vec<&str> = held
+        .keys()
+        .take(SERVERS_SHOWN_MAX)
+        .map(ServerName::as_str)
+        .collect();
+    let more = match held.len().saturating_sub(SERVERS_SHOWN_MAX) {
+        0 => String::new(),
+        more => format!(" and {more} more"),
+    };
+    let reason = format!(
+        "{tools} hidden because their definitions have changed (servers: {}{more})",
+        servers.join(", ")
+    );
+    Some(
+        Warning::new(
+            "tools_held",
+            WarningScope::Tool,
+            "Changed tools wait for review",
+            reason,
+        )
+        .with_remedy(review_tool_changes()),
+    )
+}
+
+/// For a node that serves plain HTTP on a network.
+pub fn unencrypted_warning() -> Warning {
+    let reason = "clients send keys and receive answers without encryption";
+    let advice =
+        "set edge.tls.certificate_file, or use a proxy with TLS and add its host to edge.hosts_allowed";
+    Warning::new("unencrypted", WarningScope::Setup, "No TLS", reason)
+        .with_remedy(Remedy::manual("Turn on TLS", advice))
+}
+
+fn backup_warning(last: &LastBackup) -> Option<Warning> {
+    let failure = last.failure.as_ref()?;
+    let reason = format!("the scheduled backup failed ({failure})");
+    let remedy = Remedy::manual(
+        "Repair the backup",
+        "check the settings in [backup], and the space in their folder",
+    );
+    Some(Warning::new("backup_failed", WarningScope::Node, "No current backup", reason).with_remedy(remedy))
+}
+
+fn absent_key_warning() -> Warning {
+    let advice = "start a node that has the key, copy vault.keys from its data folder and restart this node, or \
+                  restore a later backup with its passphrase";
+    let remedy = Remedy::manual("Provide the key", advice);
+    Warning::new(
+        "secrets_key_absent",
+        WarningScope::Node,
+        "Secrets cannot be read",
+        "this node has not received the current key of the secrets",
+    )
+    .with_remedy(remedy)
+}
+
+fn secret_source_warning((name, outage): (&str, Option<String>)) -> Option<Warning> {
+    let reason = format!("the secret source {name} is not available: {}", outage?);
+    let remedy = Remedy::manual(
+        "Check the secret source",
+        "repair it; `troupe secret list` checks it again",
+    );
+    Some(
+        Warning::new(
+            "secret_source_unavailable",
+            WarningScope::Node,
+            "Secrets cannot be read",
+            reason,
+        )
+        .with_remedy(remedy),
+    )
+}
+
+#[cfg(test)]
+mod tests {
+    #![allow(clippy::unwrap_used)]
+    use super::*;
+
+    #[test]
+    fn held_tools_are_a_warning_with_the_command_that_shows_them() {
+        assert_eq!(held_tools_warning(&BTreeMap::new()), None);
+        let held = BTreeMap::from([(ServerName::new("crm").unwrap(), 2)]);
+        let text = held_tools_warning(&held).unwrap().text;
+        assert!(
+            text.starts_with("2 tools are hidden") && text.contains("crm"),
+            "{text}"
+        );
+        assert!(text.contains("`troupe guard changes`"), "{text}");
+    }
+}

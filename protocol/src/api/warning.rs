@@ -1,0 +1,258 @@
+//! Warnings: what is wrong, why, and what helps.
+
+use std::cmp::Reverse;
+
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
+
+/// A warning for operators.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
+pub struct Warning {
+    /// Type of the warning, such as `mailbox_growing`.
+    pub code: String,
+    /// Severity of the warning.
+    pub severity: Severity,
+    /// The whole warning in one sentence, for logs.
+    pub text: String,
+    /// Actor or server that causes the warning; empty for the node.
+    pub subject: String,
+    /// What is affected.
+    #[serde(default)]
+    pub scope: WarningScope,
+    /// What is wrong, in a few words. Empty if a node of release 0.4 reports the warning.
+    #[serde(default)]
+    pub title: String,
+    /// The cause, in words.
+    #[serde(default)]
+    pub reason: String,
+    /// What most likely removes the cause.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(test, ts(optional))]
+    pub remedy: Option<Remedy>,
+    /// What must happen after the remedy for the warning to end, such as `the next health check`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(test, ts(optional))]
+    pub waits_for: Option<String>,
+}
+
+impl Warning {
+    /// The code for a server or tool whose calls fail.
+    pub const CALLS_FAILING: &'static str = "calls_failing";
+    /// The code for a tool that takes unusually long.
+    pub const CALLS_SLOW: &'static str = "calls_slow";
+    /// The code for clients whose requests are refused for one cause.
+    pub const CALLERS_REFUSED: &'static str = "callers_refused";
+    /// The code for clients whose requests Troupe itself fails to serve, for one cause.
+    pub const CALLS_DROPPED: &'static str = "calls_dropped";
+    /// The code for a data folder with little free space.
+    pub const DISK_ALMOST_FULL: &'static str = "disk_almost_full";
+    /// The code for a node that is too far away for the timings of the cluster.
+    pub const DISTANT_NODE: &'static str = "distant_node";
+    /// The code for a node whose timings differ, so that it cannot be linked.
+    pub const TIMINGS_DIFFER: &'static str = "timings_differ";
+    /// The code for a limit of `[capacity]` that is almost reached.
+    pub const CAPACITY_ALMOST_USED: &'static str = "capacity_almost_used";
+    /// The code for servers that fail their health checks.
+    pub const SERVERS_OFFLINE: &'static str = "servers_offline";
+
+    /// A warning of the severity [`Severity::Warning`], without subject and remedy.
+    pub fn new(code: &str, scope: WarningScope, title: impl Into<String>, reason: impl Into<String>) -> Self {
+        let reason = reason.into();
+        Self {
+            code: code.to_owned(),
+            severity: Severity::Warning,
+            text: reason.clone(),
+            subject: String::new(),
+            scope,
+            title: title.into(),
+            reason,
+            remedy: None,
+            waits_for: None,
+        }
+    }
+
+    /// The warning with another severity.
+    #[must_use]
+    pub fn with_severity(self, severity: Severity) -> Self {
+        Self { severity, ..self }
+    }
+
+    /// The warning with its actor or server.
+    #[must_use]
+    pub fn with_subject(mut self, subject: &str) -> Self {
+        subject.clone_into(&mut self.subject);
+        self
+    }
+
+    /// The warning with its remedy, whose advice ends the text.
+    #[must_use]
+    pub fn with_remedy(mut self, remedy: Remedy) -> Self {
+        self.text = format!("{}; {}", self.text, remedy.advice);
+        self.remedy = Some(remedy);
+        self
+    }
+
+    /// The warning with its title at the start of the text, for a reason that does not say what is wrong.
+    #[must_use]
+    pub fn with_title_in_text(mut self) -> Self {
+        self.text = format!("{}: {}", self.title, self.text);
+        self
+    }
+
+    /// The key that sorts the most harmful warning first, and mere information last.
+    pub fn harm_order(&self) -> (bool, WarningScope, Reverse<Severity>) {
+        (
+            self.severity == Severity::Info,
+            self.scope,
+            Reverse(self.severity),
+        )
+    }
+}
+
+/// Severity of a warning.
+#[derive(
+    Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, ToSchema, strum::Display,
+)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
+#[serde(rename_all = "snake_case")]
+#[strum(serialize_all = "snake_case")]
+pub enum Severity {
+    /// For information only.
+    Info,
+    /// Needs attention soon.
+    Warning,
+    /// Needs attention immediately.
+    Error,
+}
+
+/// What a warning affects, most harmful first.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, ToSchema)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
+#[serde(rename_all = "snake_case")]
+pub enum WarningScope {
+    /// The whole cluster.
+    Cluster,
+    /// One node.
+    #[default]
+    Node,
+    /// A server, or another service that Troupe uses.
+    Server,
+    /// Some tools of a server.
+    Tool,
+    /// Some clients.
+    Client,
+    /// Nothing fails, but the setup has a risk or needs a decision.
+    Setup,
+}
+
+/// The main remedy of a warning.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
+pub struct Remedy {
+    /// What a user interface does.
+    pub action: RemedyAction,
+    /// Name of the remedy, such as `Replace secret`.
+    pub label: String,
+    /// The step in words, with its command or setting, for readers who have no control for the action.
+    pub advice: String,
+    /// The secret or client of the action. Otherwise the action applies to the subject of the warning.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(test, ts(optional))]
+    pub target: Option<String>,
+}
+
+impl Remedy {
+    /// A remedy for the subject of its warning.
+    pub fn new(action: RemedyAction, label: &str, advice: impl Into<String>) -> Self {
+        Self {
+            action,
+            label: label.to_owned(),
+            advice: advice.into(),
+            target: None,
+        }
+    }
+
+    /// A remedy for which the web UI has no control.
+    pub fn manual(label: &str, advice: impl Into<String>) -> Self {
+        Self::new(RemedyAction::Manual, label, advice)
+    }
+
+    /// The remedy for this secret or client.
+    #[must_use]
+    pub fn with_target(mut self, target: &str) -> Self {
+        self.target = Some(target.to_owned());
+        self
+    }
+}
+
+/// What a user interface does for a remedy. Treat an unknown action as `manual`.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
+#[serde(rename_all = "snake_case")]
+pub enum RemedyAction {
+    /// Asks for the value of a secret.
+    SetSecret,
+    /// Begins the login at a server.
+    LogIn,
+    /// Opens the settings of a server.
+    EditServer,
+    /// Restarts a server.
+    RestartServer,
+    /// Accepts the duration of a slow tool.
+    ExpectDuration,
+    /// Resumes a suspended actor.
+    ResumeActor,
+    /// Opens the page of a server.
+    OpenServer,
+    /// Opens the page of a client.
+    OpenClient,
+    /// Opens the page of an actor.
+    OpenActor,
+    /// Opens the page of a node, or the list of nodes.
+    OpenNode,
+    /// Opens the catalogue.
+    OpenCatalog,
+    /// Opens the changed definitions of tools.
+    OpenToolChanges,
+    /// Opens the language models.
+    OpenLanguageModels,
+    /// Opens the list of users.
+    OpenUsers,
+    /// Shows the advice.
+    #[serde(other)]
+    Manual,
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn scope_orders_before_severity_and_notes_come_last() {
+        let expected = [
+            (WarningScope::Cluster, Severity::Warning),
+            (WarningScope::Node, Severity::Error),
+            (WarningScope::Node, Severity::Warning),
+            (WarningScope::Tool, Severity::Error),
+            (WarningScope::Setup, Severity::Warning),
+            (WarningScope::Cluster, Severity::Info),
+        ];
+        let warnings =
+            expected.map(|(scope, severity)| Warning::new("x", scope, "", "").with_severity(severity));
+        assert!(warnings.is_sorted_by_key(Warning::harm_order));
+    }
+
+    #[test]
+    fn warnings_of_earlier_and_later_releases_are_read() {
+        let mut warning = json!({ "code": "x", "severity": "error", "text": "broken", "subject": "" });
+        assert_eq!(Warning::deserialize(&warning).unwrap().remedy, None);
+        warning["remedy"] = json!({ "action": "new", "label": "Repair", "advice": "repair it" });
+        assert_eq!(
+            Warning::deserialize(&warning).unwrap().remedy,
+            Some(Remedy::manual("Repair", "repair it"))
+        );
+    }
+}
