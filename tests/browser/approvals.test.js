@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { renameSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
-import { PHONE, assertAccessibleInBothThemes, assertAccessibleOnAllScreens, assertNoComplaints, launch, loggedIn, open, screenshot, visit } from "./support/browser.js";
+import { act, PHONE, assertAccessibleInBothThemes, assertAccessibleOnAllScreens, assertNoComplaints, launch, loggedIn, open, screenshot, visit } from "./support/browser.js";
 import { longTest } from "./support/long.js";
 import { CACHE, TroupeNode, eventually } from "./support/node.js";
 
@@ -202,7 +202,7 @@ test("guards are added, changed and removed", async () => {
   const found = () => callTool("find_customer", { name: "Contoso" });
   assert.match(JSON.stringify((await found()).body), /\[masked email\]/);
 
-  await page.getByRole("button", { name: "Edit privacy" }).click();
+  await act(page, "privacy", "Edit");
   const editing = page.getByRole("dialog", { name: "Edit privacy" });
   await editing.getByLabel("Action").selectOption("refuse");
   await editing.getByRole("button", { name: "Save" }).click();
@@ -227,7 +227,7 @@ test("guards are added, changed and removed", async () => {
   assert.deepEqual([webhook.secret, webhook.when_unavailable], ["guard/check", "allow"]);
 
   for (const name of ["check", "privacy"]) {
-    await page.getByRole("button", { name: `Remove ${name}` }).click();
+    await act(page, name, "Remove");
     await page.getByRole("dialog", { name: `Remove ${name}` }).getByRole("button", { name: "Remove", exact: true }).click();
   }
   await page.getByText("No guards yet").waitFor();

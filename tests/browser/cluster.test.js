@@ -161,19 +161,19 @@ test("four faults are on the first page; each has its cause one click away, and 
     await visit(page, "/console");
   }
 
-  for (const name of ["reports/wait_and_read", "billing/list_invoices", "nightly-batch", "old-laptop"]) await assertInSight(warning(name));
+  for (const name of ["wait_and_read", "list_invoices", "nightly-batch", "old-laptop"]) await assertInSight(warning(name));
   page.complaints = page.complaints.filter((complaint) => !complaint.includes("401")); // before the login
   assert.equal(await warnings.count(), 4);
   await assertInSight(page.getByRole("region", { name: "Worst first" }).getByRole("row").nth(1));
-  await page.getByRole("link", { name: "servers 1/3" }).waitFor();
+  await page.getByRole("link", { name: "2 servers fail" }).waitFor();
   await assertPage("overview");
 
   const button = (name) => page.getByRole("button", { name, exact: true });
   const tool = (name) => page.getByRole("table", { name: "Calls by tool" }).getByRole("row").filter({ hasText: name }).filter({ hasText: /100\s%/ });
-  await follow("wait_and_read", "Server", [tool("wait_and_read"), calls.getByText("cancelled")], button("Restart"), "Restart reports");
-  await follow("list_invoices", "Server", [tool("list_invoices"), calls.getByText("too many connections")], button("Edit"), "Edit billing");
-  await follow("nightly-batch", "nightly-batch", [page.getByRole("region", { name: "Limits", exact: true }).getByText("used up")], page.getByRole("link", { name: "Edit batch-daily" }), "Edit batch-daily");
-  await follow("old-laptop", "old-laptop", [page.getByText("The key old-laptop was revoked")], button("New key").first(), "Create key");
+  await follow("wait_and_read", "reports: no answer from wait_and_read", [tool("wait_and_read"), calls.getByText("cancelled")], warning("wait_and_read").getByRole("button", { name: "Restart" }), "Restart reports");
+  await follow("list_invoices", "billing: only errors from list_invoices", [tool("list_invoices"), calls.getByText("too many connections")], button("Edit"), "Edit billing");
+  await follow("nightly-batch", "Raise limit", [page.getByRole("region", { name: "Limits", exact: true }).getByText("used up")], page.getByRole("link", { name: "Edit batch-daily" }), "Edit batch-daily");
+  await follow("old-laptop", "Replace key", [page.getByText("The key old-laptop was revoked")], button("New key").first(), "Create key");
 
   // Later successes do not hide the errors, and watching leaves no entry in the audit log.
   const call = await nodes[0].mcp(nodes[0].key);
@@ -194,6 +194,6 @@ test("four faults are on the first page; each has its cause one click away, and 
   await visit(page, "/console");
   await warning("list_invoices").getByRole("button", { name: "Dismiss" }).click();
   await warning("list_invoices").waitFor({ state: "detached" });
-  await page.getByRole("link", { name: "servers 2/3" }).waitFor();
+  await page.getByRole("link", { name: "1 server fails" }).waitFor();
   assertNoComplaints(page, "four faults");
 });

@@ -5,7 +5,7 @@ import { once } from "node:events";
 import { createServer } from "node:http";
 import { after, before, test } from "node:test";
 import { Balancer } from "./support/balancer.js";
-import { assertAccessibleOnAllScreens, launch, open, visit } from "./support/browser.js";
+import { act, assertAccessibleOnAllScreens, launch, open, visit } from "./support/browser.js";
 import { mcpRemote, python, typescript } from "./support/clients.js";
 import { CACHE, TroupeNode, assertEventually, freePort, servers } from "./support/node.js";
 
@@ -130,7 +130,7 @@ test("an invited person connects three clients while a node fails, and disconnec
   const rows = page.getByRole("row").filter({ hasText: "Connected client" });
   await assertEventually(async () => assert.equal(await rows.count(), 3));
   const row = rows.filter({ hasText: "TypeScript SDK" });
-  await row.getByRole("button", { name: /^Revoke/ }).click();
+  await act(row, "", "Revoke");
   await page.getByRole("dialog").getByRole("button", { name: /^Revoke/ }).click();
   await row.waitFor({ state: "detached" });
   for (const node of team.living()) await assertEventually(async () => assert.equal((await grantsAt(node)).length, 2));

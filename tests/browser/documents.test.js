@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { truncateSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
-import { assertAccessibleInBothThemes, assertAccessibleOnAllScreens, assertNoComplaints, launch, loggedIn, open, screenshot } from "./support/browser.js";
+import { act, assertAccessibleInBothThemes, assertAccessibleOnAllScreens, assertNoComplaints, launch, loggedIn, open, screenshot } from "./support/browser.js";
 import { longTest } from "./support/long.js";
 import { PICTURES, TroupeNode, assertEventually, whyAbsent } from "./support/node.js";
 
@@ -106,7 +106,7 @@ test("the library searches the texts of documents, and deletes documents", async
   await page.getByRole("region", { name: "Found passages" }).getByText(/two eggs/).click();
   await page.getByRole("dialog", { name: "recipe.md" }).getByRole("button", { name: "Close" }).click();
   await page.getByLabel("Search in all documents").fill("");
-  await row.getByRole("button", { name: "Delete" }).click();
+  await act(row, "", "Delete");
   await page.getByRole("dialog").getByRole("button", { name: "Delete" }).click();
   await row.waitFor({ state: "detached" });
   assertNoComplaints(page, "the library");
@@ -122,11 +122,11 @@ test("a shared document shows its owner, and others cannot delete it", async () 
   await addToLibrary(page, file("own.md", "Mine alone."));
   const own = page.getByRole("row", { name: /own\.md/ });
   await own.getByText("Private", { exact: true }).waitFor();
-  await own.getByRole("button", { name: "Delete" }).waitFor();
+  await own.getByRole("button", { name: "Actions for" }).waitFor();
   const shared = page.getByRole("row", { name: /staff-handbook\.txt/ });
   await shared.getByText("Shared with everyone").waitFor();
   await shared.getByText("admin", { exact: true }).waitFor();
-  assert.equal(await shared.getByRole("button", { name: "Delete" }).count(), 0);
+  assert.equal(await shared.getByRole("button", { name: "Actions for" }).count(), 0);
   await screenshot(page, "documents-shared");
   await assertAccessibleInBothThemes(page, "shared documents");
   await shared.getByRole("link", { name: "staff-handbook.txt" }).click();

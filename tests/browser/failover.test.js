@@ -37,7 +37,7 @@ before(async () => {
   const [desk, batch, dashboard] = await Promise.all(nodes.map((node, index) => node.mcp(Object.values(keys)[index])));
   const slow = [1, 2, 3].map(() => dashboard("reports__quarterly_report"));
   for (const name of [...HEALTHY, "billing", "billing"]) await desk(`${name}__look_up`);
-  for (let count = 0; count < 8; count++) await batch("billing__list_invoices", { all: true });
+  for (let count = 0; count < 20; count++) await batch("billing__list_invoices", { all: true });
   await Promise.all(slow);
   browser = await launch();
 });
@@ -62,7 +62,7 @@ test("the first page names the failing server, its message, its client and the s
   const page = await asOperator(nodes[0]);
   await visit(page, "/console");
   const attention = page.getByRole("region", { name: "Needs attention" });
-  const expected = [/billing\/list_invoices: 100 % of calls failed .* \(8 of 8\), all from nightly-batch: “database error: too many connections”/, /reports\/quarterly_report takes/];
+  const expected = [/“database error: too many connections”\. The last 20 calls failed, all from nightly-batch/, /reports\/quarterly_report takes/];
   for (const viewport of [DESKTOP, PHONE]) {
     await page.setViewportSize(viewport);
     for (const warning of [...expected.map((text) => attention.getByText(text)), page.getByRole("link", { name: /^\d+ warnings/ })]) {
@@ -76,11 +76,11 @@ test("the first page names the failing server, its message, its client and the s
     for (const warning of expected) assert.match(status, warning);
   }
 
-  await attention.getByRole("listitem").filter({ hasText: expected[0] }).getByRole("link", { name: "Server" }).click();
+  await attention.getByRole("listitem").filter({ hasText: expected[0] }).getByRole("link", { name: "billing: only errors from list_invoices" }).click();
   await page.getByRole("link", { name: "All calls" }).click();
   await page.getByRole("heading", { name: "Calls, newest first" }).waitFor();
   const rows = page.getByRole("table", { name: "Calls" }).getByRole("row");
-  await assertEventually(async () => assert.equal(await rows.filter({ hasText: "too many connections" }).count(), 8));
+  await assertEventually(async () => assert.equal(await rows.filter({ hasText: "too many connections" }).count(), 20));
   await assertAccessibleOnAllScreens(page, "busy-calls");
   await rows.getByRole("link", { name: "billing · list_invoices" }).first().click();
   await page.getByRole("heading", { name: "billing · list_invoices · nightly-batch" }).waitFor();
@@ -88,7 +88,7 @@ test("the first page names the failing server, its message, its client and the s
   await attention.getByText(expected[0]).waitFor();
   await assertAccessibleOnAllScreens(page, "busy-server");
   await page.getByRole("link", { name: "Actor", exact: true }).click();
-  await page.getByText(/^Failed calls\s*8$/).waitFor();
+  await page.getByText(/^Failed calls\s*20$/).waitFor();
 
   await visit(page, "/console");
   await attention.getByRole("button", { name: "Mark as expected" }).click();

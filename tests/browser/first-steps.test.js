@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
-import { assertAccessibleOnAllScreens, assertNoComplaints, launch, loggedIn, open, PHONE, visit } from "./support/browser.js";
+import { act, assertAccessibleOnAllScreens, assertNoComplaints, launch, loggedIn, open, PHONE, visit } from "./support/browser.js";
 import { assertEventually, servers, TroupeNode } from "./support/node.js";
 
 let node;
@@ -80,7 +80,7 @@ test("a client is connected with a copied configuration, and its step gets a tic
 
 test("a setting hides error messages from operators", async () => {
   const call = await node.mcp(node.key);
-  for (let count = 0; count < 5; count++) await call("billing__list_invoices", { all: true });
+  for (let count = 0; count < 20; count++) await call("billing__list_invoices", { all: true });
   const { key } = await node.send("POST", "/api/v1/keys", { name: "on-call", role: "operator" });
   const read = async (path, key) => (await fetch(`${node.base}/api/v1/${path}`, { headers: { authorization: `Bearer ${key}` } })).text();
   await assertEventually(async () => assert.match(await read("overview", key), /calls_failing/));
@@ -131,7 +131,7 @@ test("a key is rotated, a collection shared and a server restarted", async () =>
   const page = await loggedIn(browser, node);
   const dialog = page.getByRole("dialog");
   await visit(page, "/access/keys");
-  await press(page, "Rotate on-call");
+  await act(page, "on-call", "Rotate");
   await press(dialog, "Rotate");
   assert.match(await (await node.mcp(await dialog.getByText(/^trp_/).innerText()))("billing__look_up"), /done/);
   await press(dialog, "Done");

@@ -86,7 +86,7 @@ test("a new secret does not replace a secret with the same name", async () => {
     await dialog.getByRole("button", { name: "Save" }).click();
   };
   await add();
-  await page.getByRole("button", { name: "Replace mail-token" }).waitFor();
+  await page.getByRole("button", { name: "Actions for mail-token" }).waitFor();
   await add();
   await dialog.getByText("The secret mail-token already exists.").waitFor();
   assertNoComplaints(page, "adding secrets");

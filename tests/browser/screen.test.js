@@ -51,7 +51,7 @@ test("the captured text and its age follow the screen", async () => {
   await dialog.getByText("button “Sold out”").waitFor();
   const time = dialog.getByRole("time");
   assert.ok(Date.parse(await time.getAttribute("datetime")) >= changedAt, "it was seen after it had changed");
-  assert.match(await time.innerText(), /^(now|\d+ (s|min) ago)$/);
+  assert.match(await time.innerText(), /^\w+ \d+, \d\d:\d\d:\d\d$/);
   assertNoComplaints(page, "the screen");
 });
 

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
-import { assertAccessibleOnAllScreens, assertNoComplaints, launch, loggedIn, visit } from "./support/browser.js";
+import { act, assertAccessibleOnAllScreens, assertNoComplaints, launch, loggedIn, visit } from "./support/browser.js";
 import { CACHE, TroupeNode } from "./support/node.js";
 
 const press = (scope, name) => scope.getByRole("button", { name, exact: true }).click();
@@ -63,7 +63,7 @@ describe("setup", () => {
   test("a managed rule is marked, and its edit warns and keeps its name", async () => {
     const page = await loggedIn(browser, node);
     await visit(page, "/access/rules");
-    await page.getByRole("row", { name: /sales-crm Managed by the setup company/ }).getByRole("button", { name: "Edit" }).click();
+    await act(page.getByRole("row", { name: /sales-crm Managed by the setup company/ }), "", "Edit");
     await page.getByRole("note").getByText("company").waitFor();
     await page.getByLabel("End", { exact: true }).fill("2099-01-31T18:00");
     await assertAccessibleOnAllScreens(page, "access-rule-edit");
@@ -96,10 +96,10 @@ describe("setup", () => {
   test("an auditor reads users, rules and records", async () => {
     const page = await pageOf("ian");
     await page.getByRole("row", { name: /ian/ }).waitFor();
-    assert.equal(await page.getByRole("button", { name: /^(Edit|Remove|Add)/ }).count(), 0);
+    assert.equal(await page.getByRole("button", { name: /^(Actions|Edit|Remove|Add)/ }).count(), 0);
     await page.getByRole("link", { name: "Access rules" }).click();
     await page.getByRole("row", { name: /no-hurry/ }).waitFor();
-    assert.equal(await page.getByRole("button", { name: /^(Edit|Remove|Add rule)/ }).count(), 0);
+    assert.equal(await page.getByRole("button", { name: /^(Actions|Edit|Remove|Add rule)/ }).count(), 0);
     await page.getByRole("link", { name: "Audit log" }).click();
     await page.getByText("setup.apply").waitFor();
     await page.getByRole("link", { name: "Console", exact: true }).click();

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { after, before, test } from "node:test";
-import { assertAccessibleInBothThemes, assertAccessibleOnAllScreens, assertNoComplaints, launch, loggedIn, open, screenshot, visit } from "./support/browser.js";
+import { act, assertAccessibleInBothThemes, assertAccessibleOnAllScreens, assertNoComplaints, launch, loggedIn, open, screenshot, visit } from "./support/browser.js";
 import { longTest } from "./support/long.js";
 import { TroupeNode, assertEventually, eventually, servers } from "./support/node.js";
 
@@ -32,11 +32,6 @@ async function enter(dialog, label, ...names) {
     await field.fill(name);
     await field.press("Enter");
   }
-}
-
-async function act(page, name, action) {
-  await page.getByRole("button", { name: `Actions for ${name}`, exact: true }).click();
-  await page.getByRole("button", { name: action, exact: true }).click();
 }
 
 async function callTool(tool, args, key) {
@@ -154,7 +149,7 @@ test("a program gets a key that is restricted and expires", async () => {
   await page.getByRole("link", { name: "API keys" }).click();
   const listed = row(page, "report-bot");
   await listed.getByText("everything: echo, get-*").filter({ visible: true }).waitFor();
-  await listed.getByText(/^in \d+ years$/).waitFor();
+  await listed.getByText(/, \d{4}, \d\d:\d\d:\d\d$/).waitFor();
   assert.equal(await callTool("echo", { message: "hello" }, botKey), 200);
   assert.equal(await callTool("toggle-simulated-logging", {}, botKey), 403);
   assertNoComplaints(page, "creating a key");
@@ -182,7 +177,7 @@ test("a user creates and revokes a key without an administrator", async () => {
   await row(page, "phone").waitFor();
   await assertAccessibleInBothThemes(page, "the keys of a user");
   await screenshot(page, "team-own-keys");
-  await page.getByRole("button", { name: "Revoke phone" }).click();
+  await act(page, "phone", "Revoke");
   await page.getByRole("dialog").getByRole("textbox").fill("phone");
   await page.getByRole("dialog").getByRole("button", { name: "Revoke", exact: true }).click();
   await row(page, "phone").waitFor({ state: "detached" });
@@ -244,7 +239,7 @@ test("a limit and a budget are added, and the list shows their usage", async () 
   assert.equal(await callTool("echo", { message: "two" }, botKey), 429);
   await row(page, "few").getByText("1 of 1", { exact: true }).waitFor();
 
-  await page.getByRole("button", { name: "Edit few" }).click();
+  await act(page, "few", "Edit");
   const editing = page.getByRole("dialog", { name: "Edit few" });
   await editing.getByLabel("Maximum calls").fill("1000");
   await editing.getByRole("button", { name: "Save" }).click();
@@ -357,24 +352,24 @@ test("groups, users, keys, rules and limits are removed", async () => {
   const page = await loggedIn(browser, node);
   const confirm = (name, action = "Remove") => page.getByRole("dialog", { name }).getByRole("button", { name: action, exact: true }).click();
   await visit(page, "/access/rules");
-  await row(page, "get-sum").getByRole("button", { name: "Remove" }).click();
+  await act(row(page, "get-sum"), "", "Remove");
   await confirm("Remove access rule");
   await page.getByText("No access rules yet").waitFor();
 
   await visit(page, "/access/limits");
   for (const name of ["few", "spending"]) {
-    await page.getByRole("button", { name: `Remove ${name}` }).click();
+    await act(page, name, "Remove");
     await confirm(`Remove ${name}`);
   }
   await page.getByText("No limits yet").waitFor();
 
   await visit(page, "/access/groups");
-  await page.getByRole("button", { name: "Remove sales" }).click();
+  await act(page, "sales", "Remove");
   await confirm("Remove sales");
   await page.getByText("No groups yet").waitFor();
 
   await visit(page, "/access/keys");
-  await page.getByRole("button", { name: "Revoke report" }).click();
+  await act(page, "report", "Revoke");
   await page.getByRole("dialog").getByRole("textbox").fill("report");
   await confirm("Revoke report", "Revoke");
   await row(page, "report-bot").waitFor({ state: "detached" });

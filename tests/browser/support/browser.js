@@ -103,6 +103,12 @@ export async function assertAccessibleOnAllScreens(page, name) {
   }
 }
 
+/** Chooses an action in the menu of a table's row. `within` is the page, or the row if `name` is left empty. */
+export async function act(within, name, action) {
+  await within.getByRole("button", { name: `Actions for ${name}`, exact: name !== "" }).click();
+  await within.getByRole("button", { name: action, exact: true }).click();
+}
+
 export function assertNoComplaints(page, where) {
   assert.deepEqual(page.complaints, [], `${where}: the page complained`);
 }

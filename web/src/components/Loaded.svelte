@@ -1,8 +1,7 @@
 <script lang="ts" generics="T">
   // The data of a resource. Data that could not be renewed shows its age.
   import type { Snippet } from "svelte";
-  import { now } from "$lib/clock.svelte";
-  import { ago } from "$lib/format";
+  import { moment } from "$lib/format";
   import type { Resource } from "$lib/resource.svelte";
   import Pending from "./Pending.svelte";
 
@@ -10,7 +9,7 @@
 </script>
 
 {#if resource.data !== undefined}
-  {#if resource.error}<p class="text-warn px-4 py-2 text-xs">Last updated {ago(resource.loadedAt, now())}: {resource.error.message}</p>{/if}
+  {#if resource.error}<p class="text-warn px-4 py-2 text-xs">Last updated {moment(resource.loadedAt)}: {resource.error.message}</p>{/if}
   {@render children(resource.data)}
 {:else}
   <Pending error={resource.error} />

@@ -3,17 +3,15 @@
   import TriangleAlert from "@lucide/svelte/icons/triangle-alert";
   import { cluster } from "$lib/console/cluster.svelte";
   import { plural } from "$lib/format";
+  import { statusOf } from "$lib/registry";
   import OldData from "./OldData.svelte";
 
   let { onsearch }: { onsearch: () => void } = $props();
 
   $effect(() => cluster.watch());
 
-  const servers = $derived(cluster.data?.servers ?? []);
-  const counts = $derived([
-    { text: "nodes", href: "#/console/nodes", all: cluster.nodes.length, good: cluster.nodes.filter(({ state }) => state !== "down").length },
-    { text: "servers", href: "#/registry", all: servers.length, good: servers.filter(({ status, is_failing }) => status === "online" && !is_failing).length },
-  ]);
+  const nodesUp = $derived(cluster.nodes.filter(({ state }) => state !== "down").length);
+  const broken = $derived([...cluster.servers.values()].filter((server) => ["offline", "failing"].includes(statusOf(server))).length);
 </script>
 
 <section aria-label="Cluster status" class="bg-surface border-line text-muted flex min-h-10 shrink-0 flex-wrap items-center gap-x-4 border-b px-4 text-xs">
@@ -21,9 +19,8 @@
     <OldData />
   {:else if cluster.data}
     <span class="text-ink hidden font-mono font-semibold sm:inline" title="The node that serves this page">{cluster.self?.name}</span>
-    {#each counts as { text, href, all, good } (text)}
-      <a {href} class="hover:text-ink py-1 tabular-nums">{text} <b class={["font-semibold", good < all ? "text-warn" : "text-ok"]}>{good}</b>/{all}</a>
-    {/each}
+    <a href="#/console/nodes" class="hover:text-ink py-1 tabular-nums">nodes <b class={["font-semibold", nodesUp < cluster.nodes.length ? "text-bad" : "text-ok"]}>{nodesUp}</b>/{cluster.nodes.length}</a>
+    {#if broken > 0}<a href="#/registry" class="text-bad py-1 font-medium hover:underline">{plural(broken, "server fails", "servers fail")}</a>{/if}
     {#if cluster.warnings.length > 0}
       <a href="#/console" class="text-warn flex items-center gap-1.5 py-1 font-medium hover:underline"><TriangleAlert class="size-3.5" aria-hidden="true" />{plural(cluster.warnings.length, "warning")}</a>
     {/if}

@@ -1,4 +1,4 @@
-// A shared second hand for "3 s ago": one timer for the page, only while a component uses it.
+// The current time, for ages and deadlines: one timer for the page, only while a component uses it.
 import { createSubscriber } from "svelte/reactivity";
 
 const subscribe = createSubscriber((update) => {

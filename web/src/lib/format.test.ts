@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { ago, ahead, duration, moment, percent, plural, rate, size, timeOfDay, timeOrMoment, words } from "./format";
+import { duration, moment, percent, plural, rate, size, words } from "./format";
 
 const plain = (text: string) => text.replaceAll("\u00a0", " ");
 
@@ -23,25 +23,14 @@ it("says sizes in the largest unit", () => {
   expect([0, 999, 12_400, 3_200_000].map((bytes) => plain(size(bytes)))).toEqual(["0 B", "999 B", "12.4 kB", "3.2 MB"]);
 });
 
-describe("ago", () => {
-  const now = Date.parse("2026-11-22T12:00:00Z");
-  it.each([
-    ["2026-11-22T11:59:59Z", "now"],
-    ["2026-11-22T11:59:20Z", "40 s ago"],
-    ["2026-11-22T11:57:00Z", "3 min ago"],
-    ["2026-11-20T11:57:00Z", "2 d ago"],
-    [null, "never"],
-    ["not a time", "never"],
-  ])("%s is %s", (moment, text) => expect(ago(moment, now)).toBe(text));
-});
-
-it("shows the date of a time on another day", () => {
-  const now = new Date(2026, 10, 22, 9).getTime();
-  const [earlier, yesterday] = [new Date(2026, 10, 22, 8).getTime(), new Date(2026, 10, 21, 23).getTime()];
-  expect(timeOrMoment(earlier, now)).toBe(timeOfDay(earlier));
-  expect(timeOrMoment(yesterday, now)).toBe(moment(yesterday));
-  expect(moment(yesterday)).toContain("2026");
-  expect(timeOrMoment(null, now)).toBe("–");
+it("shows the year of a time only if it is another, or is asked for", () => {
+  const year = new Date().getFullYear();
+  const evening = (year: number) => new Date(year, 10, 22, 21, 5, 8).getTime();
+  expect(moment(evening(year))).toMatch(/22.*21.05.08/);
+  expect(moment(evening(year))).not.toContain(`${year}`);
+  expect(moment(evening(year), { hasYear: true })).toContain(`${year}`);
+  expect(moment(evening(year - 1))).toContain(`${year - 1}`);
+  expect([moment("not a time"), moment(null, { absent: "never" })]).toEqual(["–", "never"]);
 });
 
 it("percent shows 100 only when it is whole", () => {
@@ -59,10 +48,4 @@ it("counts in words", () => {
   expect(rate(12)).toBe("12");
   expect(words("PostMortem")).toBe("post mortem");
   expect(words("rest_for_one")).toBe("rest for one");
-});
-
-it("says how far ahead a moment is", () => {
-  const now = Date.parse("2026-11-22T12:00:00Z");
-  const moments = ["2026-11-22T12:00:30Z", "2026-11-22T14:10:00Z", "2027-02-20T12:00:00Z", "2029-11-23T12:00:00Z", "2026-11-21T12:00:00Z"];
-  expect(moments.map((moment) => ahead(moment, now))).toEqual(["in 30 s", "in 2 h", "in 90 d", "in 3 years", "1 d ago"]);
 });

@@ -6,7 +6,6 @@ const GAP = "\u00a0";
 const MINUTE_MS = 60_000;
 const HOUR_MS = 60 * MINUTE_MS;
 const DAY_MS = 24 * HOUR_MS;
-const YEAR_MS = 365.25 * DAY_MS;
 
 /** A span of time with at most three significant digits: "840 µs", "12.4 ms", "3.2 s", "4 min 10 s", "2 d 3 h". */
 export function duration(ms: number | null | undefined): string {
@@ -35,30 +34,6 @@ function significant(value: number): string {
 
 export function micros(us: number | null | undefined): string {
   return us == null ? "–" : duration(us / 1000);
-}
-
-/** How long ago a moment was, in its largest unit: "now", "40 s ago", "3 min ago". */
-export function ago(moment: string | number | null | undefined, now: number): string {
-  if (moment == null || moment === "") return "never";
-  const then = typeof moment === "number" ? moment : Date.parse(moment);
-  if (Number.isNaN(then)) return "never";
-  const ms = now - then;
-  if (ms < 2_000) return "now";
-  if (ms < MINUTE_MS) return `${Math.floor(ms / 1000)} s ago`;
-  if (ms < HOUR_MS) return `${Math.floor(ms / MINUTE_MS)} min ago`;
-  if (ms < DAY_MS) return `${Math.floor(ms / HOUR_MS)} h ago`;
-  return `${Math.floor(ms / DAY_MS)} d ago`;
-}
-
-/** How far ahead a moment is, in its largest unit: "in 3 d", "in 2 years". A moment in the past reads as in `ago`. */
-export function ahead(moment: string, now: number): string {
-  const ms = Date.parse(moment) - now;
-  if (!(ms > 0)) return ago(moment, now);
-  if (ms < MINUTE_MS) return `in ${Math.ceil(ms / 1000)} s`;
-  if (ms < HOUR_MS) return `in ${Math.floor(ms / MINUTE_MS)} min`;
-  if (ms < DAY_MS) return `in ${Math.floor(ms / HOUR_MS)} h`;
-  if (ms < 2 * YEAR_MS) return `in ${Math.floor(ms / DAY_MS)} d`;
-  return `in ${Math.floor(ms / YEAR_MS)} years`;
 }
 
 const wholeNumber = new Intl.NumberFormat("en", { maximumFractionDigits: 0 });
@@ -95,23 +70,15 @@ export function percent(share: number | null | undefined): string {
   return `${floored.toFixed(1).replace(/\.0$/, "")}${GAP}%`;
 }
 
-const clock = new Intl.DateTimeFormat(undefined, { hour: "2-digit", minute: "2-digit", second: "2-digit", hour12: false });
-const dateTime = new Intl.DateTimeFormat(undefined, { dateStyle: "medium", timeStyle: "medium" });
+const TIME = { month: "short", day: "numeric", hour: "2-digit", minute: "2-digit", second: "2-digit", hourCycle: "h23" } as const;
+const withoutYear = new Intl.DateTimeFormat(undefined, TIME);
+const withYear = new Intl.DateTimeFormat(undefined, { ...TIME, year: "numeric" });
 
-export function timeOfDay(moment: string | number | null | undefined): string {
-  const date = toDate(moment);
-  return date ? clock.format(date) : "–";
-}
-
-/** The time of day, with the date unless `now` is on the same day. */
-export function timeOrMoment(value: string | number | null | undefined, now: number): string {
-  const isToday = toDate(value)?.toDateString() === new Date(now).toDateString();
-  return isToday ? timeOfDay(value) : moment(value);
-}
-
-export function moment(value: string | number | null | undefined): string {
+/** The one format of times, in the browser's time zone: "Dec 31, 11:57:08". The current year is left out, unless `hasYear` is set. */
+export function moment(value: string | number | null | undefined, { absent = "–", hasYear = false } = {}): string {
   const date = toDate(value);
-  return date ? dateTime.format(date) : "–";
+  if (!date) return absent;
+  return (hasYear || date.getFullYear() !== new Date().getFullYear() ? withYear : withoutYear).format(date);
 }
 
 function toDate(value: string | number | null | undefined): Date | null {

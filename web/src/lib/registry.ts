@@ -4,7 +4,7 @@ import { type CallOptions, del, get, patch, path, post, put } from "./api";
 import type { McpResource, Prompt, Tool } from "./mcp";
 import type { CallToolResponse, Era, HealthHistory, ImportReport, LogLine, McpGeneration, ServerLoginStarted, ServerLoginState, NewServer, Page, ServerDetail, SecretInfo, ServerMove, ServerPatch, ServerPlacement, ServerSummary, Sharing, StartProgress, StartStep, TestReport } from "./types";
 
-export type ServerListQuery = { search?: string; status?: string; sort?: string; limit?: number; cursor?: string };
+export type ServerListQuery = { search?: string; status?: string; failing?: string; sort?: string; limit?: number; cursor?: string };
 
 export const registry = {
   list: (query: ServerListQuery, options?: CallOptions) => get<Page<ServerSummary>>("/servers", query, options),

@@ -9,7 +9,7 @@ const BY_STATUS: Record<string, Tone> = {
   ready: "ok",
   done: "ok",
   answered: "ok",
-  tool_error: "bad",
+  tool_error: "warn",
   lost: "bad",
   outcome_unknown: "bad",
   success: "ok",

@@ -12,7 +12,7 @@ const FORMATS: Record<Format, { extension: string; type: string; write: (convers
 };
 
 export function markdownOf(conversation: Pick<Conversation, "title" | "created_at" | "history">): string {
-  const head = `# ${conversation.title || "Conversation"}\n\n${moment(conversation.created_at)}`;
+  const head = `# ${conversation.title || "Conversation"}\n\n${moment(conversation.created_at, { hasYear: true })}`;
   return `${[head, ...conversation.history.map(ofTurn)].join("\n\n")}\n`;
 }
 

@@ -19,6 +19,8 @@ class Cluster extends Resource<Overview> {
   readonly self = $derived(this.nodes.find((node) => node.is_self));
   /** Notes are no warnings, but a suspended actor waits for a person. */
   readonly warnings = $derived((this.data?.warnings ?? []).filter(({ severity, code }) => severity !== "info" || code === "suspended"));
+  /** Notes about calls: mistakes of clients, and remedies that wait for the next call. */
+  readonly notes = $derived((this.data?.warnings ?? []).filter(({ severity, id }) => severity === "info" && id));
   readonly isOld = $derived(this.data !== undefined && (this.error !== null || now() - this.loadedAt > OLD_FROM_MS));
 
   read = (): void => {

@@ -4,6 +4,7 @@
   import { get } from "$lib/api";
   import { moment } from "$lib/format";
   import { Resource } from "$lib/resource.svelte";
+  import { session } from "$lib/session.svelte";
   import { toasts } from "$lib/toasts.svelte";
   import type { AuditEvent, AuditVerification, Page } from "$lib/types";
   import Empty from "../../components/Empty.svelte";
@@ -15,6 +16,8 @@
 
   const PAGE_SIZE = 100;
   const SEARCH_PAUSE_MS = 250;
+  /** Troupe sets these by itself. Exports have them. */
+  const INTERNAL_FIELD = /(^|\.)(sharing_chosen|stays_with_files)$/;
   const audit = new Resource<Page<AuditEvent>>();
   const check = new Resource<AuditVerification>();
   let subject = $state("");
@@ -24,6 +27,8 @@
   const filter = $derived({ subject: subject.trim(), person: person.trim(), since: instant(since), until: instant(until) });
   const isFiltered = $derived(Object.values(filter).some((value) => value !== ""));
   let loadingMore = $state(false);
+  let showsOwnReads = $state(false);
+  const isOwnRead = ({ action, principal }: AuditEvent) => action.endsWith(".read") && principal === session.me?.name;
 
   $effect(() => {
     const asked = filter;
@@ -80,6 +85,7 @@
     <Search bind:value={person} label="Name of the affected user" class="w-56" />
     <label class="flex items-center gap-2 text-xs">From <input type="datetime-local" class="field" bind:value={since} /></label>
     <label class="flex items-center gap-2 text-xs">Until <input type="datetime-local" class="field" bind:value={until} /></label>
+    <label class="flex items-center gap-2 text-xs"><input type="checkbox" bind:checked={showsOwnReads} />Show my own reads</label>
   </div>
   {#if audit.error}
     <div class="p-4"><Problem error={audit.error} again={() => read(filter)} /></div>
@@ -91,7 +97,7 @@
     <Table label="Audit log">
       <thead><tr><th scope="col">Time</th><th scope="col">User</th><th scope="col">Action</th><th scope="col">Target</th><th scope="col">Affected user</th><th scope="col">Outcome</th><th scope="col">Details</th></tr></thead>
       <tbody>
-        {#each audit.data.items as event (event.id)}
+        {#each audit.data.items.filter((event) => showsOwnReads || !isOwnRead(event)) as event (event.id)}
           <tr>
             <td class="text-muted whitespace-nowrap tabular-nums">{moment(event.at)}</td>
             <td class="whitespace-nowrap">{event.principal} <span class="text-muted text-xs">{event.role}</span></td>
@@ -100,7 +106,7 @@
             <td class="whitespace-nowrap">{event.person?.name ?? ""}</td>
             <td><StatusBadge status={event.outcome} /></td>
             <td class="text-muted text-xs">
-              {#each event.changes ?? [] as change, index (index)}
+              {#each event.changes?.filter(({ field }) => !INTERNAL_FIELD.test(field)) ?? [] as change, index (index)}
                 <div class="font-mono break-all">{change.field}: {change.from ?? "–"} → {change.to ?? "–"}</div>
               {/each}
               {event.detail ?? ""}

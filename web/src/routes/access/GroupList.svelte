@@ -12,6 +12,7 @@
   import Empty from "../../components/Empty.svelte";
   import Managed from "../../components/Managed.svelte";
   import Pending from "../../components/Pending.svelte";
+  import RowMenu from "../../components/RowMenu.svelte";
   import Table from "../../components/Table.svelte";
   import GroupDialog from "./GroupDialog.svelte";
 
@@ -63,8 +64,7 @@
             <td class="text-muted hidden md:table-cell">{group.claims.join(", ") || "–"}</td>
             <td class="text-right whitespace-nowrap">
               {#if session.may("admin")}
-                <button type="button" class="btn btn-small" aria-label="Edit {group.name}" onclick={() => (editing = group)}>Edit</button>
-                <button type="button" class="btn btn-small btn-danger" aria-label="Remove {group.name}" onclick={() => (removing = group.name)}>Remove</button>
+                <RowMenu name={group.name} actions={{ Edit: () => (editing = group), Remove: () => (removing = group.name) }} />
               {/if}
             </td>
           </tr>

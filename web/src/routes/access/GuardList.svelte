@@ -3,8 +3,7 @@
   import ScanSearch from "@lucide/svelte/icons/scan-search";
   import { NOTHING_KNOWN, readKnown } from "$lib/access/known";
   import { MARKED_IN_VIEW } from "$lib/access/marked";
-  import { now } from "$lib/clock.svelte";
-  import { ago } from "$lib/format";
+  import { moment } from "$lib/format";
   import { guards } from "$lib/guards/api";
   import { coverageText, guardText } from "$lib/guards/guards";
   import { polled } from "$lib/polled.svelte";
@@ -15,6 +14,7 @@
   import Empty from "../../components/Empty.svelte";
   import Managed from "../../components/Managed.svelte";
   import Pending from "../../components/Pending.svelte";
+  import RowMenu from "../../components/RowMenu.svelte";
   import Table from "../../components/Table.svelte";
   import GuardDialog from "./GuardDialog.svelte";
   import ToolChangeList from "./ToolChangeList.svelte";
@@ -58,14 +58,9 @@
                 <span class="text-muted block text-xs break-words md:hidden">{coverageText(guard.definition)}</span>
               </td>
               <td class="text-muted hidden break-words md:table-cell">{coverageText(guard.definition)}</td>
-              <td class="num text-muted hidden whitespace-nowrap lg:table-cell" title="Changed by {guard.updated_by}">{ago(guard.updated_at, now())}</td>
+              <td class="num text-muted hidden whitespace-nowrap lg:table-cell" title="Changed by {guard.updated_by}">{moment(guard.updated_at)}</td>
               <td class="text-right">
-                <span class="inline-flex flex-wrap justify-end gap-1">
-                  {#if session.may("admin")}
-                    <button type="button" class="btn btn-small" aria-label="Edit {guard.name}" onclick={() => (editing = guard)}>Edit</button>
-                    <button type="button" class="btn btn-small btn-danger" aria-label="Remove {guard.name}" onclick={() => (removing = guard.name)}>Remove</button>
-                  {/if}
-                </span>
+                {#if session.may("admin")}<RowMenu name={guard.name} actions={{ Edit: () => (editing = guard), Remove: () => (removing = guard.name) }} />{/if}
               </td>
             </tr>
           {/each}

@@ -7,7 +7,7 @@
   import { MARKED } from "$lib/access/marked";
   import { now } from "$lib/clock.svelte";
   import { clientHref } from "$lib/console/addresses";
-  import { ago, ahead, moment } from "$lib/format";
+  import { moment } from "$lib/format";
   import { addsFromAddress, param } from "$lib/query";
   import { Resource } from "$lib/resource.svelte";
   import { session } from "$lib/session.svelte";
@@ -19,6 +19,7 @@
   import RowsFooter from "../../components/RowsFooter.svelte";
   import QuerySearch from "../../components/QuerySearch.svelte";
   import StatusBadge from "../../components/StatusBadge.svelte";
+  import RowMenu from "../../components/RowMenu.svelte";
   import Table from "../../components/Table.svelte";
   import NewKey from "./NewKey.svelte";
   import RotateKey from "./RotateKey.svelte";
@@ -89,7 +90,7 @@
               {#if hasAll}<a class="link font-medium" href={clientHref(`key:${key.name}`)}>{key.name}</a>{:else}<span class="font-medium">{key.name}</span>{/if}
               {#if key.grant}
                 <span class="text-muted block text-xs">Connected client <bdi>{visibleText(key.grant.client_name)}</bdi> from {key.grant.site}, at {key.grant.address}</span>
-                <span class="text-muted block text-xs lg:hidden">Last used: {ago(key.last_used_at, now())}</span>
+                <span class="text-muted block text-xs lg:hidden">Last used: {moment(key.last_used_at, { absent: "never" })}</span>
               {/if}
               <span class="text-muted block text-xs sm:hidden">{[key.user, key.role].filter(Boolean).join(", ")}</span>
               {#if key.scope}<span class="text-muted block text-xs md:hidden">{scopeText(key.scope)}</span>{/if}
@@ -99,15 +100,14 @@
             <td class="text-muted hidden max-w-72 break-words md:table-cell">{scopeText(key.scope)}</td>
             <td class="text-muted hidden xl:table-cell" title={SHOWN[key.tools].text}>{SHOWN[key.tools].short}</td>
             <td class="text-muted hidden font-mono text-xs xl:table-cell">{key.grant ? "–" : key.hint}</td>
-            <td class="text-muted whitespace-nowrap" title={key.expires_at && moment(key.expires_at)}>
-              {#if isExpired}<StatusBadge status="expired" />{:else}{key.expires_at ? ahead(key.expires_at, now()) : key.grant ? "when unused" : "never"}{/if}
+            <td class="text-muted whitespace-nowrap">
+              {#if isExpired}<StatusBadge status="expired" />{:else}{key.expires_at ? moment(key.expires_at) : key.grant ? "when unused" : "never"}{/if}
             </td>
             <td class="text-muted hidden xl:table-cell">{key.created_by}</td>
-            <td class="num text-muted hidden whitespace-nowrap lg:table-cell">{ago(key.last_used_at, now())}</td>
+            <td class="num text-muted hidden whitespace-nowrap lg:table-cell">{moment(key.last_used_at, { absent: "never" })}</td>
             <td class="text-right whitespace-nowrap">
               {#if session.may("admin") || !hasAll || key.user === session.me?.user}
-                {#if !key.grant}<button type="button" class="btn btn-small" aria-label="Rotate {key.name}" onclick={() => (rotating = key)}>Rotate</button>{/if}
-                <button type="button" class="btn btn-small btn-danger" aria-label="Revoke {key.name}" onclick={() => (revoking = key)}>Revoke</button>
+                <RowMenu name={key.name} actions={{ Rotate: !key.grant && (() => (rotating = key)), Revoke: () => (revoking = key) }} destructive="Revoke" />
               {/if}
             </td>
           </tr>

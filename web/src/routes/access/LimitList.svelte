@@ -5,9 +5,8 @@
   import { NOTHING_KNOWN, readKnown } from "$lib/access/known";
   import { amountOf, conditionsText, limitText, usageText } from "$lib/access/limits";
   import { MARKED_IN_VIEW } from "$lib/access/marked";
-  import { now } from "$lib/clock.svelte";
   import { clientHref } from "$lib/console/addresses";
-  import { ago } from "$lib/format";
+  import { moment } from "$lib/format";
   import { polled } from "$lib/polled.svelte";
   import { param, setParams } from "$lib/query";
   import { session } from "$lib/session.svelte";
@@ -16,6 +15,7 @@
   import Empty from "../../components/Empty.svelte";
   import Managed from "../../components/Managed.svelte";
   import Pending from "../../components/Pending.svelte";
+  import RowMenu from "../../components/RowMenu.svelte";
   import Table from "../../components/Table.svelte";
   import LimitDialog from "./LimitDialog.svelte";
 
@@ -86,14 +86,9 @@
                 </span>
               {:else}<span class="text-faint">–</span>{/if}
             </td>
-            <td class="num text-muted hidden whitespace-nowrap lg:table-cell" title="Changed by {limit.updated_by}">{ago(limit.updated_at, now())}</td>
+            <td class="num text-muted hidden whitespace-nowrap lg:table-cell" title="Changed by {limit.updated_by}">{moment(limit.updated_at)}</td>
             <td class="text-right">
-              <span class="inline-flex flex-wrap justify-end gap-1">
-                {#if session.may("admin")}
-                  <button type="button" class="btn btn-small" aria-label="Edit {limit.name}" onclick={() => (editing = limit)}>Edit</button>
-                  <button type="button" class="btn btn-small btn-danger" aria-label="Remove {limit.name}" onclick={() => (removing = limit.name)}>Remove</button>
-                {/if}
-              </span>
+              {#if session.may("admin")}<RowMenu name={limit.name} actions={{ Edit: () => (editing = limit), Remove: () => (removing = limit.name) }} />{/if}
             </td>
           </tr>
         {/each}

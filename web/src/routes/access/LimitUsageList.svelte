@@ -2,8 +2,7 @@
   // The limits that apply to a user, or to the signed-in caller, with what is used and left.
   import { limits } from "$lib/access/api";
   import { amountText, conditionsText, limitText } from "$lib/access/limits";
-  import { now } from "$lib/clock.svelte";
-  import { ahead, moment } from "$lib/format";
+  import { moment } from "$lib/format";
   import { polled } from "$lib/polled.svelte";
   import { session } from "$lib/session.svelte";
   import Pending from "../../components/Pending.svelte";
@@ -44,7 +43,7 @@
           </td>
           <td class="num">{amountText(limit.used)}</td>
           <td class={["num", limit.left === 0 && "text-bad font-medium"]}>{amountText(limit.left)}</td>
-          <td class="num text-muted whitespace-nowrap" title={limit.renews_at && moment(limit.renews_at)}>{limit.renews_at ? ahead(limit.renews_at, now()) : "–"}</td>
+          <td class="num text-muted whitespace-nowrap">{limit.renews_at ? moment(limit.renews_at) : "–"}</td>
           {#if session.may("admin")}<td class="w-0"><a class="btn btn-small" href="{href}&edit=true" aria-label="Edit {limit.name}">Edit</a></td>{/if}
         </tr>
       {/each}

@@ -5,8 +5,7 @@
   import { NOTHING_KNOWN, readKnown } from "$lib/access/known";
   import { MARKED_IN_VIEW } from "$lib/access/marked";
   import { coverageText } from "$lib/access/rules";
-  import { now } from "$lib/clock.svelte";
-  import { ago } from "$lib/format";
+  import { moment } from "$lib/format";
   import { param } from "$lib/query";
   import { Resource } from "$lib/resource.svelte";
   import { session } from "$lib/session.svelte";
@@ -16,6 +15,7 @@
   import Managed from "../../components/Managed.svelte";
   import Pending from "../../components/Pending.svelte";
   import StatusBadge from "../../components/StatusBadge.svelte";
+  import RowMenu from "../../components/RowMenu.svelte";
   import Table from "../../components/Table.svelte";
   import ExplainAccess from "./ExplainAccess.svelte";
   import NewRule from "./NewRule.svelte";
@@ -79,11 +79,10 @@
               </td>
               <td class="text-muted hidden min-w-48 break-words md:table-cell">{rule.note || "–"}</td>
               <td class="text-muted hidden lg:table-cell">{rule.created_by}</td>
-              <td class="num text-muted hidden whitespace-nowrap lg:table-cell">{ago(rule.created_at, now())}</td>
+              <td class="num text-muted hidden whitespace-nowrap lg:table-cell">{moment(rule.created_at)}</td>
               <td class="text-right sm:whitespace-nowrap">
                 {#if session.manages(rule.servers)}
-                  <button type="button" class="btn btn-small max-sm:mb-1" aria-label="Edit the rule for {rule.callers.join(', ')} at {coverageText(rule)}" onclick={() => (editing = rule)}>Edit</button>
-                  <button type="button" class="btn btn-small btn-danger" aria-label="Remove the rule for {rule.callers.join(', ')} at {coverageText(rule)}" onclick={() => (removing = rule)}>Remove</button>
+                  <RowMenu name="the rule for {rule.callers.join(', ')} at {coverageText(rule)}" actions={{ Edit: () => (editing = rule), Remove: () => (removing = rule) }} />
                 {/if}
               </td>
             </tr>

@@ -3,8 +3,7 @@
   import ChevronRight from "@lucide/svelte/icons/chevron-right";
   import FileDiff from "@lucide/svelte/icons/file-diff";
   import { router } from "svelte-spa-router";
-  import { now } from "$lib/clock.svelte";
-  import { ago, moment } from "$lib/format";
+  import { moment } from "$lib/format";
   import { toolChanges } from "$lib/guards/api";
   import { isHeld } from "$lib/guards/changes";
   import { polled } from "$lib/polled.svelte";
@@ -59,7 +58,7 @@
             <summary class="flex list-none flex-wrap items-center gap-x-3 gap-y-1 px-4 py-3 text-sm -outline-offset-2">
               <ChevronRight class="text-muted size-4 shrink-0 transition-transform group-open:rotate-90" aria-hidden="true" />
               <span class="min-w-0 flex-1 basis-40 break-words"><code class="font-mono text-xs font-semibold">{change.tool}</code> <span class="text-muted">on {change.server}</span></span>
-              <span class="text-muted text-xs" title={moment(change.seen_at)}>changed {ago(change.seen_at, now())}</span>
+              <span class="text-muted text-xs">changed {moment(change.seen_at)}</span>
               {#if isHeld(change.server, guards)}<StatusBadge status="blocked" />{/if}
             </summary>
             <div class="space-y-4 px-4 pb-4">

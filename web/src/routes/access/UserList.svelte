@@ -6,9 +6,8 @@
   import Users from "@lucide/svelte/icons/users";
   import { groups, users } from "$lib/access/api";
   import { membersOf } from "$lib/access/groups";
-  import { now } from "$lib/clock.svelte";
   import { clientHref } from "$lib/console/addresses";
-  import { ago } from "$lib/format";
+  import { moment } from "$lib/format";
   import { polled } from "$lib/polled.svelte";
   import { addsFromAddress, param } from "$lib/query";
   import { session } from "$lib/session.svelte";
@@ -118,7 +117,7 @@
               <span class="flex flex-wrap gap-1">{#each memberships as group (group)}<span class="chip">{group}</span>{:else}<span class="text-faint">–</span>{/each}</span>
             </td>
             <td class="text-muted hidden lg:table-cell">{user.created_by}</td>
-            <td class="num text-muted hidden whitespace-nowrap md:table-cell">{ago(user.created_at, now())}</td>
+            <td class="num text-muted hidden whitespace-nowrap md:table-cell">{moment(user.created_at)}</td>
             <td class="w-10">
               {#if session.may("admin")}
                 <Menu label="Actions for {user.name}" triggerClass="btn btn-quiet btn-small btn-icon">

@@ -1,8 +1,7 @@
 <script lang="ts">
   // The account at one server, with its state.
   import { renewalWarning } from "$lib/accounts/login";
-  import { now } from "$lib/clock.svelte";
-  import { ago } from "$lib/format";
+  import { moment } from "$lib/format";
   import type { ServerAccount } from "$lib/types";
   import StatusBadge from "../../components/StatusBadge.svelte";
 
@@ -12,8 +11,8 @@
   const action = $derived(!account.is_connected ? "Connect" : account.values.length > 0 ? "Replace credentials" : "Log in again");
   const details = $derived.by(() => {
     if (account.is_connected) {
-      const connected = `Connected ${ago(account.connected_at, now())}`;
-      return account.renewed_at === account.connected_at ? connected : `${connected}, credentials renewed ${ago(account.renewed_at, now())}`;
+      const connected = `Connected ${moment(account.connected_at)}`;
+      return account.renewed_at === account.connected_at ? connected : `${connected}, credentials renewed ${moment(account.renewed_at)}`;
     }
     if (account.is_automatic) return "Required for calls from the chat and for calls with an API key. MCP clients that send an access token connect automatically.";
     if (account.values.length === 0) return "The service requires a login.";

@@ -4,8 +4,7 @@
   import { link } from "svelte-spa-router";
   import { approvals } from "$lib/approvals/approvals.svelte";
   import { callerText, canDecide, progressText } from "$lib/approvals/requests";
-  import { now } from "$lib/clock.svelte";
-  import { ago, ahead, moment } from "$lib/format";
+  import { moment } from "$lib/format";
   import { session } from "$lib/session.svelte";
   import type { CallApproval, CallApprovalDecision } from "$lib/types";
   import Confirm from "../../components/Confirm.svelte";
@@ -67,7 +66,7 @@
     <div class="min-w-0 flex-1 basis-56">
       <h3 id="{id}-title" class="text-sm font-semibold break-words"><code class="font-mono">{approval.tool}</code> on {approval.server} <span class="font-normal">for {caller}</span></h3>
       <p class="text-muted mt-0.5 text-xs">
-        <span title={moment(approval.asked_at)}>Requested {ago(approval.asked_at, now())}</span>{#if exists && approval.state === "pending"}, <span title={moment(approval.expires_at)}>expires {ahead(approval.expires_at, now())}</span>{/if}
+        Requested {moment(approval.asked_at)}{#if exists && approval.state === "pending"}, expires {moment(approval.expires_at)}{/if}
         {#if session.may("admin")}· <a class="link" href="/access/rules?rule={approval.rule}" use:link>View access rule</a>{/if}
       </p>
     </div>

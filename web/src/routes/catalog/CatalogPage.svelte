@@ -11,6 +11,7 @@
   import Loaded from "../../components/Loaded.svelte";
   import QuerySearch from "../../components/QuerySearch.svelte";
   import StatusBadge from "../../components/StatusBadge.svelte";
+  import CategoryIcon from "./CategoryIcon.svelte";
   import EntryDialog from "./EntryDialog.svelte";
   import Sources from "./Sources.svelte";
   import UpgradeDialog from "./UpgradeDialog.svelte";
@@ -64,6 +65,7 @@
               <ul class="divide-line divide-y text-sm">
                 {#each page.items as { name, catalog, title, description, version, status, distributions, installed_as, recipe } (`${catalog} ${name}`)}
                   <li class="flex items-center gap-3 px-4 py-2.5">
+                    <CategoryIcon category={recipe?.category} />
                     <div class="min-w-0 flex-1 break-words">
                       <button type="button" class="hover:text-accent min-h-6 max-w-full text-left font-medium" onclick={() => (opened = { entry: { name, catalog }, atOnce: false })}>{title || name}</button>
                       <span class="text-muted text-xs">by {publisherOf(name)}</span>

@@ -1,9 +1,8 @@
 <script lang="ts">
   // The catalogues, and a form to add one.
   import { BUILTIN_CATALOG, catalogs, OFFICIAL_REGISTRY } from "$lib/catalog";
-  import { now } from "$lib/clock.svelte";
   import { textOf } from "$lib/file-text";
-  import { ago, plural } from "$lib/format";
+  import { moment, plural } from "$lib/format";
   import type { Catalog, NewCatalog } from "$lib/types";
   import Confirm from "../../components/Confirm.svelte";
   import Managed from "../../components/Managed.svelte";
@@ -57,7 +56,7 @@
           <span class="font-medium">{catalog.name}</span> <Managed table="catalogs" name={catalog.name} />
           <p class="text-muted text-xs">
             {#if catalog.is_builtin}Built into Troupe: {plural(catalog.entries, "server")}
-            {:else}{catalog.url ?? "File"}: {plural(catalog.entries, "server")}, read {ago(catalog.refreshed_at, now())}{/if}
+            {:else}{catalog.url ?? "File"}: {plural(catalog.entries, "server")}, read {moment(catalog.refreshed_at)}{/if}
           </p>
           {#if catalog.is_partial}<p class="text-xs" role="status">Troupe is still reading this registry. Some servers or older versions are missing.</p>{/if}
           {#if catalog.skipped > 0}<p class="text-muted text-xs">{plural(catalog.skipped, "invalid version")} left out: {catalog.skipped_reason}</p>{/if}
@@ -81,7 +80,7 @@
     <div><label class="label" for="{id}-name">Name of the catalogue</label><input id="{id}-name" class="field" autocomplete="off" placeholder={defaultName} bind:value={name} /></div>
     <div class="flex flex-wrap items-center gap-3">
       <button type="submit" class={["btn", list.length === 0 && "btn-primary"]} disabled={busy}>{busy ? "Reading …" : "Add catalogue"}</button>
-      <input class="min-w-0 text-xs" type="file" accept=".json,.jsonl" aria-label="Add a file as a catalogue" disabled={busy} onchange={addFile} />
+      <label class="btn has-focus-visible:outline-accent relative cursor-pointer has-focus-visible:outline-2">Add a file as a catalogue<input class="sr-only" type="file" accept=".json,.jsonl" disabled={busy} onchange={addFile} /></label>
     </div>
     {#if error}<Problem {error} />{/if}
   </form>

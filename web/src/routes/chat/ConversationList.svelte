@@ -14,7 +14,7 @@
   import { type Group, groupsOf } from "$lib/chat/days";
   import { download, type Format } from "$lib/chat/export";
   import { now } from "$lib/clock.svelte";
-  import { ago, plural } from "$lib/format";
+  import { moment, plural } from "$lib/format";
   import { Resource } from "$lib/resource.svelte";
   import { toasts } from "$lib/toasts.svelte";
   import type { ConversationSummary, FoundConversation } from "$lib/types";
@@ -131,7 +131,7 @@
                   <span class="truncate"><bdi>{item.title || "New conversation"}</bdi></span>
                 </span>
                 {#if item.excerpt}<span class="text-muted line-clamp-2 text-xs break-words"><bdi>{item.excerpt}</bdi></span>{/if}
-                <span class={["block text-xs", item.id === current ? "text-muted" : "text-faint"]}>{ago(item.updated_at, now())}</span>
+                <span class={["block text-xs", item.id === current ? "text-muted" : "text-faint"]}>{moment(item.updated_at)}</span>
               </a>
               <div class="pr-1 opacity-0 group-focus-within:opacity-100 group-hover:opacity-100 pointer-coarse:opacity-100">
                 <Menu label="Actions for {item.title || 'New conversation'}" triggerClass="btn btn-quiet btn-small btn-icon">

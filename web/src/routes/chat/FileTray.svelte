@@ -3,8 +3,7 @@
   import FileText from "@lucide/svelte/icons/file-text";
   import X from "@lucide/svelte/icons/x";
   import type { Attachments, GivenFile } from "$lib/documents/attachments.svelte";
-  import { now } from "$lib/clock.svelte";
-  import { ago, percent } from "$lib/format";
+  import { moment, percent } from "$lib/format";
   import { blamesImageModel } from "$lib/models";
   import ModelOffer from "./ModelOffer.svelte";
 
@@ -20,7 +19,7 @@
         <img src={attachments.screen.url} alt="" class="size-9 shrink-0 rounded object-cover" />
         <span class="min-w-0 flex-1">
           <span class="block truncate font-medium"><bdi>{attachments.screen.title}</bdi></span>
-          <span class="text-muted block text-xs">Taken {ago(attachments.screen.takenAt, now())}</span>
+          <span class="text-muted block text-xs">Taken {moment(attachments.screen.takenAt)}</span>
         </span>
         <button type="button" class="btn btn-quiet btn-small btn-icon" aria-label="Remove the screenshot" title="Remove" onclick={() => attachments.setScreen(null)}><X class="size-3.5" aria-hidden="true" /></button>
       </li>

@@ -1,8 +1,7 @@
 <script lang="ts">
   // The current capture of the person's screen, and the switch for screen reading on all nodes.
   import { get, put } from "$lib/api";
-  import { now } from "$lib/clock.svelte";
-  import { ago } from "$lib/format";
+  import { moment } from "$lib/format";
   import { poll } from "$lib/poll";
   import { Resource } from "$lib/resource.svelte";
   import { session } from "$lib/session.svelte";
@@ -61,7 +60,7 @@
     <p class="text-muted">Screen reading is off.</p>
   {:else}
     <p class="text-muted mb-2 text-sm">
-      Captured by {screen.source} <time datetime={screen.captured_at}>{ago(screen.captured_at, now())}</time>. Troupe answers questions about your screen from this text. Other users cannot see the text.
+      Captured by {screen.source} <time datetime={screen.captured_at}>{moment(screen.captured_at)}</time>. Troupe answers questions about your screen from this text. Other users cannot see the text.
     </p>
     <!-- svelte-ignore a11y_no_noninteractive_tabindex (a scrollable region must be reachable by keyboard) -->
     <pre class="border-line bg-raised max-h-[50dvh] overflow-auto rounded-lg border p-3 font-sans text-sm leading-relaxed break-words whitespace-pre-wrap" tabindex="0">{screen.summary_text}</pre>

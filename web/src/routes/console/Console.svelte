@@ -40,7 +40,7 @@
 {:else if !page && !Item}
   <NotFound />
 {:else}
-  <PageFrame title="Console" {tabs} query={tabHref("").replace("#/console", "")} isCompact layout="max-w-[110rem] space-y-4">
+  <PageFrame title="Console" {tabs} query={tabHref("").replace("#/console", "")} layout="max-w-[110rem] space-y-4">
     {#if Item}{#key id}<Item {id} />{/key}{:else if page}<page.page />{/if}
   </PageFrame>
 {/if}

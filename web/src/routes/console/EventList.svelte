@@ -1,8 +1,7 @@
 <script lang="ts">
   import { withQuery } from "$lib/api";
   import { periodBetween, serverHref } from "$lib/console/addresses";
-  import { timeOrMoment } from "$lib/format";
-  import { TONES, toneOf } from "$lib/tone";
+  import { moment } from "$lib/format";
   import type { ClusterEvent } from "$lib/types";
 
   let { events }: { events: ClusterEvent[] } = $props();
@@ -24,8 +23,8 @@
   {#each events as event (event.id)}
     {@const href = objectHref(event)}
     <li class="flex items-baseline gap-3 px-4 py-2">
-      <a class="link max-w-24 shrink-0 text-xs tabular-nums" href={callsAround(event)} title="Calls at this time">{timeOrMoment(event.at, Date.now())}</a>
-      <p class={["min-w-0 break-words", event.severity !== "info" && ["font-medium", TONES[toneOf(event.severity)].text]]}>{#if href}<a class="hover:text-accent decoration-line-strong underline underline-offset-2" {href}>{event.text}</a>{:else}{event.text}{/if}</p>
+      <a class="link shrink-0 text-xs tabular-nums" href={callsAround(event)} title="Calls at this time">{moment(event.at)}</a>
+      <p class={["min-w-0 break-words", event.severity !== "info" && "font-medium"]}>{#if href}<a class="hover:text-accent decoration-line-strong underline underline-offset-2" {href}>{event.text}</a>{:else}{event.text}{/if}</p>
     </li>
   {:else}
     <li class="text-muted px-4 py-3">No events</li>

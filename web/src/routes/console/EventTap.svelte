@@ -3,7 +3,7 @@
   import ChevronRight from "@lucide/svelte/icons/chevron-right";
   import RadioTower from "@lucide/svelte/icons/radio-tower";
   import { now } from "$lib/clock.svelte";
-  import { duration, timeOfDay } from "$lib/format";
+  import { duration, moment } from "$lib/format";
   import { live } from "$lib/live.svelte";
   import { outcomeOfStep } from "$lib/outcome";
   import type { FlowEvent } from "$lib/types";
@@ -58,7 +58,7 @@
           <details class="group px-4 py-2 text-sm">
             <summary class="flex list-none flex-wrap items-center gap-x-3 gap-y-1 rounded">
               <ChevronRight class="text-muted size-4 shrink-0 transition-transform group-open:rotate-90" aria-hidden="true" />
-              <span class="text-faint font-mono text-xs tabular-nums">{timeOfDay(event.at)}</span>
+              <span class="text-faint font-mono text-xs tabular-nums">{moment(event.at)}</span>
               <span class="font-medium">{event.event}</span>
               {#if outcome}<StatusBadge status={outcome} bare />{/if}
             </summary>

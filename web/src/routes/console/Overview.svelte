@@ -2,6 +2,7 @@
   import { tabHref } from "$lib/console/addresses";
   import { cluster } from "$lib/console/cluster.svelte";
   import { watchEvents, watchHistory } from "$lib/console/history.svelte";
+  import type { ClusterEvent } from "$lib/types";
   import Loaded from "../../components/Loaded.svelte";
   import FirstSteps from "../start/FirstSteps.svelte";
   import Attention from "./Attention.svelte";
@@ -16,6 +17,13 @@
   const events = watchEvents(() => ({}));
   /** Then the figures come before the first steps. */
   const hasFaults = $derived(cluster.warnings.some(({ id }) => id));
+
+  /** A warning above says the same. Events about refused clients have no subject. */
+  function isRepeated({ kind, severity, subject }: ClusterEvent): boolean {
+    if (severity === "info") return false;
+    if (kind === "node") return cluster.warnings.some(({ node }) => cluster.nameOf(node) === subject);
+    return kind === "server" && cluster.warnings.some((warning) => (subject ? warning.subject === subject : warning.scope === "client"));
+  }
 </script>
 
 <Attention />
@@ -27,7 +35,7 @@
   <WorstFirst history={history.data} />
   <section class="panel" aria-label="Latest events">
     <div class="panel-head"><h2>Events</h2><a class="link ml-auto text-xs" href={tabHref("events")}>All events</a></div>
-    <Loaded resource={events}>{#snippet children({ items })}<EventList events={items.slice(0, EVENTS_SHOWN)} />{/snippet}</Loaded>
+    <Loaded resource={events}>{#snippet children({ items })}<EventList events={items.filter((event) => !isRepeated(event)).slice(0, EVENTS_SHOWN)} />{/snippet}</Loaded>
   </section>
 </div>
 {#if hasFaults}<FirstSteps />{/if}

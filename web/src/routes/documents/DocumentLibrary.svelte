@@ -4,12 +4,11 @@
   import Library from "@lucide/svelte/icons/library";
   import Upload from "@lucide/svelte/icons/upload";
   import { link } from "svelte-spa-router";
-  import { now } from "$lib/clock.svelte";
   import { collectionNameOf, mayRemove, readersOf } from "$lib/documents/access";
   import { ACCEPTED, collections, documents, removeDocument, searchDocuments } from "$lib/documents/api";
   import { Attachments } from "$lib/documents/attachments.svelte";
   import { dropZone } from "$lib/documents/drop";
-  import { ago, count, size } from "$lib/format";
+  import { count, moment, size } from "$lib/format";
   import { poll } from "$lib/poll";
   import { Resource } from "$lib/resource.svelte";
   import type { Collection, Document, FoundPassage } from "$lib/types";
@@ -20,6 +19,7 @@
   import Problem from "../../components/Problem.svelte";
   import Search from "../../components/Search.svelte";
   import StatusBadge from "../../components/StatusBadge.svelte";
+  import RowMenu from "../../components/RowMenu.svelte";
   import Table from "../../components/Table.svelte";
   import FileTray from "../chat/FileTray.svelte";
   import Collections from "./Collections.svelte";
@@ -122,9 +122,9 @@
                   <td><StatusBadge status={document.status} /></td>
                   <td class="num">{count(document.pages)}</td>
                   <td class="num whitespace-nowrap">{size(document.size_bytes)}</td>
-                  <td class="num text-muted whitespace-nowrap">{ago(document.created_at, now())}</td>
+                  <td class="num text-muted whitespace-nowrap">{moment(document.created_at)}</td>
                   <td class="text-right">
-                    {#if mayRemove(document, list.data.collections)}<button type="button" class="btn btn-small btn-danger" aria-label="Delete {name}" onclick={() => (removing = document)}>Delete</button>{/if}
+                    {#if mayRemove(document, list.data.collections)}<RowMenu {name} actions={{ Delete: () => (removing = document) }} destructive="Delete" />{/if}
                   </td>
                 </tr>
               {/each}

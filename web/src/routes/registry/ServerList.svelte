@@ -1,5 +1,4 @@
 <script lang="ts">
-  import EllipsisVertical from "@lucide/svelte/icons/ellipsis-vertical";
   import Globe from "@lucide/svelte/icons/globe";
   import Plus from "@lucide/svelte/icons/plus";
   import Server from "@lucide/svelte/icons/server";
@@ -10,7 +9,7 @@
   import { PERIODS_S, serverHref } from "$lib/console/addresses";
   import { cluster } from "$lib/console/cluster.svelte";
   import { withoutResult } from "$lib/console/series";
-  import { ago, count, duration, plural } from "$lib/format";
+  import { count, duration, moment, plural } from "$lib/format";
   import { live } from "$lib/live.svelte";
   import { descriptionOf, isBuiltIn, protocolOf, registry, startText } from "$lib/registry";
   import { polled } from "$lib/polled.svelte";
@@ -22,9 +21,9 @@
   import type { CallHistory, LiveEvent, NodeStatus, Page, ServerSummary } from "$lib/types";
   import Empty from "../../components/Empty.svelte";
   import Managed from "../../components/Managed.svelte";
-  import Menu from "../../components/Menu.svelte";
   import Pending from "../../components/Pending.svelte";
   import QuerySearch from "../../components/QuerySearch.svelte";
+  import RowMenu from "../../components/RowMenu.svelte";
   import SortHead from "../../components/SortHead.svelte";
   import StatusBadge from "../../components/StatusBadge.svelte";
   import Table from "../../components/Table.svelte";
@@ -49,6 +48,7 @@
   const query = $derived({
     search: asked,
     status: filter === "failing" ? undefined : (filter ?? undefined),
+    failing: filter ? String(filter === "failing") : undefined,
     // A search ranks by fit unless another order was asked for.
     sort: asked && sort.column === "status" && !sort.descending ? undefined : `${sort.descending ? "-" : ""}${sort.column}`,
     limit: PAGE_SIZE,
@@ -58,7 +58,7 @@
   const status = polled(2_000, async (signal) => (session.may("operator") ? get<NodeStatus>("/status", undefined, { signal }) : undefined));
   const history = polled(30_000, async (signal) => (session.may("operator") ? get<CallHistory>("/call-history", { period_s: PERIODS_S["24h"] }, { signal }) : undefined));
   const calls = $derived(history.data && new Map(history.data.servers.map((group) => [group.name, group])));
-  // The node counts and filters by health checks, which a failing server passes.
+  // The node counts by health checks, which a failing server passes.
   const counts = $derived.by(() => {
     if (!status.data) return undefined;
     const { servers, servers_failing: failing } = status.data;
@@ -66,21 +66,13 @@
     for (const checked of ["online", "degraded", "testing"] as const) counts[checked] = Math.max(0, counts[checked] - failing[checked]);
     return counts;
   });
-  const shown = $derived((page.data?.items ?? []).filter((server) => !filter || (cluster.stateOf(server) === "failing") === (filter === "failing")));
+  const shown = $derived(page.data?.items ?? []);
 
   $effect(() => read(query));
   $effect(() => live.on("servers", heard, () => read(query)));
 
   function read(asking: typeof query) {
-    const needsAll = filter === "failing";
-    void page.load(async (signal) => {
-      let found = await registry.list(asking, { signal });
-      while (needsAll && found.next_cursor) {
-        const next = await registry.list({ ...asking, cursor: found.next_cursor }, { signal });
-        found = { ...next, items: [...found.items, ...next.items] };
-      }
-      return found;
-    });
+    void page.load((signal) => registry.list(asking, { signal }));
   }
 
   // A line that shows is changed in place, so that nothing jumps under the pointer; a new one is fetched in its place.
@@ -125,7 +117,7 @@
     <button type="button" class={["btn btn-small h-9", filter === null && "bg-accent-soft border-accent"]} aria-pressed={filter === null} onclick={() => setParams({ status: "" })}>
       All {#if counts}<span class="text-muted tabular-nums">{count(counts.total)}</span>{/if}
     </button>
-    {#each STATUSES as choice (choice)}
+    {#each STATUSES.filter((status) => status === filter || counts?.[status] !== 0) as choice (choice)}
       <button type="button" class={["btn btn-small h-9", filter === choice && "bg-accent-soft border-accent"]} aria-pressed={filter === choice} onclick={() => setParams({ status: filter === choice ? "" : choice })}>
         <StatusBadge status={choice} bare />{#if counts}<span class="text-muted tabular-nums">{count(counts[choice])}</span>{/if}
       </button>
@@ -144,7 +136,7 @@
       Try other search terms, or <button type="button" class="link" onclick={() => setParams({ search: "", status: "" })}>show all</button>.
     </Empty>
   {:else}
-    {@const total = plural(page.data.total - page.data.items.length + shown.length, "server")}
+    {@const total = plural(page.data.total, "server")}
     <Table label="Servers" caption={total}>
       <thead>
         <tr>
@@ -162,6 +154,7 @@
       <tbody>
         {#each shown as server (server.name)}
           {@const group = calls?.get(server.name)}
+          {@const isEditable = mayEdit && !isBuiltIn(server)}
           {@const missed = group ? withoutResult(group) : 0}
           <tr>
             <td><StatusBadge status={cluster.stateOf(server)} detail={server.last_error} /></td>
@@ -181,22 +174,19 @@
             </td>
             <td class="hidden text-xs whitespace-nowrap xl:table-cell">{protocolOf(server.era)}</td>
             <td class="num hidden sm:table-cell">{count(server.tools_count)}</td>
-            {#if calls}<td class="num hidden sm:table-cell">{count(group?.calls ?? 0)}</td><td class={["num hidden sm:table-cell", missed > 0 && ["font-semibold", group?.failed ? "text-bad" : "text-warn"]]}>{count(missed)}</td>{/if}
+            {#if calls}<td class="num hidden sm:table-cell">{count(group?.calls ?? 0)}</td><td class={["num hidden sm:table-cell", missed > 0 && "font-semibold"]}>{count(missed)}</td>{/if}
             <td class="num hidden md:table-cell">{duration(server.latency_ms)}</td>
-            <td class="num text-muted hidden whitespace-nowrap md:table-cell">{ago(server.last_active, now())}</td>
+            <td class="num text-muted hidden whitespace-nowrap md:table-cell">{moment(server.last_active, { absent: "never" })}</td>
             <td class="w-10">
-              <Menu label="Actions for {server.name}" triggerClass="btn btn-quiet btn-small btn-icon">
-                {#snippet trigger()}<EllipsisVertical class="size-4" aria-hidden="true" />{/snippet}
-                {#snippet children(close)}
-                  {@const item = "btn btn-quiet w-full justify-start"}
-                  <button type="button" class={item} onclick={() => push(serverHref(server.name).slice(1))}>View</button>
-                  {#if mayEdit && !isBuiltIn(server)}
-                    <button type="button" class={item} onclick={() => (close(), (editing = server.name))}>Edit</button>
-                    <button type="button" class={item} onclick={() => (close(), (switching = { name: server.name, enabled: !server.enabled }))}>{server.enabled ? "Disable" : "Enable"}</button>
-                    <button type="button" class="{item} text-bad" onclick={() => (close(), (removing = server.name))}>Remove</button>
-                  {/if}
-                {/snippet}
-              </Menu>
+              <RowMenu
+                name={server.name}
+                actions={{
+                  View: () => push(serverHref(server.name).slice(1)),
+                  Edit: isEditable && (() => (editing = server.name)),
+                  [server.enabled ? "Disable" : "Enable"]: isEditable && (() => (switching = { name: server.name, enabled: !server.enabled })),
+                  Remove: isEditable && (() => (removing = server.name)),
+                }}
+              />
             </td>
           </tr>
         {/each}

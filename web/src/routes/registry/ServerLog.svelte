@@ -1,7 +1,6 @@
 <script lang="ts">
   import ScrollText from "@lucide/svelte/icons/scroll-text";
-  import { now } from "$lib/clock.svelte";
-  import { timeOrMoment } from "$lib/format";
+  import { moment } from "$lib/format";
   import { polled } from "$lib/polled.svelte";
   import { registry } from "$lib/registry";
   import Empty from "../../components/Empty.svelte";
@@ -39,7 +38,7 @@
         <tbody>
           {#each newest.slice(0, shown) as line, index (index)}
             <tr class="align-top">
-              <td class="text-faint pr-4 whitespace-nowrap tabular-nums">{timeOrMoment(line.at, now())}</td>
+              <td class="text-faint pr-4 whitespace-nowrap tabular-nums">{moment(line.at)}</td>
               <td class="text-muted pr-4 whitespace-nowrap">{line.level ?? line.source}</td>
               <td class="break-words whitespace-pre-wrap">{line.text}</td>
             </tr>

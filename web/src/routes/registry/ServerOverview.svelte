@@ -1,11 +1,11 @@
 <script lang="ts">
   import { accountsPage } from "$lib/accounts/api";
   import { renewalWarning } from "$lib/accounts/login";
+  import { cluster } from "$lib/console/cluster.svelte";
   import { errorHref } from "$lib/manual/addresses";
-  import { now } from "$lib/clock.svelte";
-  import { ago, count, duration, moment, percent } from "$lib/format";
+  import { count, duration, moment, percent } from "$lib/format";
   import { polled } from "$lib/polled.svelte";
-  import { descriptionOf, GENERATIONS, isBuiltIn, protocolOf, registry, SHARING } from "$lib/registry";
+  import { descriptionOf, GENERATIONS, isBuiltIn, protocolOf, registry, SHARING, statusOf } from "$lib/registry";
   import { session } from "$lib/session.svelte";
   import type { ServerDetail } from "$lib/types";
   import { virtualServers } from "$lib/virtual/api";
@@ -29,6 +29,7 @@
   const login = polled(() => null, async (signal) => (mayHaveLogin ? registry.login(name, { signal }) : undefined));
   const virtual = polled(() => null, () => virtualServers.list());
   const history = $derived(fresh.data ?? server.history);
+  const hasOutageWarning = $derived(cluster.warnings.some(({ subject, severity, id }) => subject === name && severity === "error" && !id));
   const usesLogin = $derived(login.data?.received_at_s !== undefined || server.health.last_error_code === "T3013");
   const facts = $derived(
     [
@@ -44,7 +45,7 @@
       ["Owner", server.owner],
       ["Call timeout", server.operation.call_timeout_ms === undefined ? "default" : duration(server.operation.call_timeout_ms)],
       ["Start timeout", server.operation.start_timeout_ms === undefined ? null : duration(server.operation.start_timeout_ms)],
-      [transport?.type === "stdio" ? "Process sharing" : "Connection sharing", server.operation.sharing ? SHARING[server.operation.sharing] : server.sharing_note],
+      [transport?.type === "stdio" ? "Process sharing" : "Connection sharing", server.operation.sharing ? SHARING[server.operation.sharing] : server.sharing_effect],
       ["MCP generation", server.operation.generation && server.operation.generation !== "auto" && GENERATIONS[server.operation.generation]],
       ["Stops when idle for", server.operation.idle_stop_ms && duration(server.operation.idle_stop_ms)],
       ["Runs only on", server.operation.on],
@@ -76,9 +77,12 @@
 </script>
 
 <Attention server={server.name} />
-{#if server.last_error && server.status !== "online"}
+{#if !session.may("operator") && statusOf(server) === "failing"}
+  <p class="panel p-4 text-sm">Recent calls to this server have failed, although some of its tools may work. Operators can see the cause.</p>
+{/if}
+{#if server.last_error && server.status !== "online" && !hasOutageWarning}
   <div class="bg-bad-soft border-bad/40 rounded-xl border p-4 text-sm">
-    <p class="font-semibold">Last error <span class="text-muted font-normal">{ago(server.health.last_error_at, now())}</span></p>
+    <p class="font-semibold">Last error <span class="text-muted font-normal">{moment(server.health.last_error_at)}</span></p>
     <p class="mt-1 break-words">{server.last_error}</p>
     {#if server.health.last_error_code}<a class="link text-xs" href={errorHref(server.health.last_error_code)} target="_blank" rel="noreferrer">About error {server.health.last_error_code}</a>{/if}
   </div>

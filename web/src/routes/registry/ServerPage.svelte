@@ -7,6 +7,7 @@
   import { poll } from "$lib/poll";
   import { isBuiltIn, registry, startText } from "$lib/registry";
   import { Resource } from "$lib/resource.svelte";
+  import { logInAt } from "$lib/server-login";
   import { session } from "$lib/session.svelte";
   import { toasts } from "$lib/toasts.svelte";
   import type { ServerDetail } from "$lib/types";
@@ -79,11 +80,6 @@
     void server.load((signal) => registry.detail(name, { signal }));
   }
 
-  async function logIn() {
-    const started = await registry.logIn(name).catch((error) => void toasts.failed("Login not started", error));
-    if (started?.url) location.assign(started.url);
-  }
-
   async function probe() {
     probing = true;
     await registry.probe(name).then(read, (error) => toasts.failed("Health check failed", error));
@@ -103,7 +99,7 @@
     {#if server.data && mayProbe && !isBuiltIn(server.data)}
       <div class="ml-auto flex flex-wrap gap-2">
         {#if mayEdit && server.data.health.last_error_code === "T3013"}
-          <button type="button" class="btn btn-small btn-primary h-8" onclick={logIn}>Log in to the service</button>
+          <button type="button" class="btn btn-small btn-primary h-8" onclick={() => logInAt(name)}>Log in to the service</button>
         {/if}
         <button type="button" class="btn btn-small h-8" disabled={probing} onclick={probe}>{probing ? "Checking …" : "Check health"}</button>
         {#if server.data.enabled}<button type="button" class="btn btn-small h-8" onclick={() => (restarting = true)}>Restart</button>{/if}

@@ -3,8 +3,7 @@
   import Layers from "@lucide/svelte/icons/layers";
   import Plus from "@lucide/svelte/icons/plus";
   import { link, push } from "svelte-spa-router";
-  import { now } from "$lib/clock.svelte";
-  import { ago, count, plural } from "$lib/format";
+  import { count, moment, plural } from "$lib/format";
   import { polled } from "$lib/polled.svelte";
   import { session } from "$lib/session.svelte";
   import { endpointOf, virtualServers } from "$lib/virtual/api";
@@ -76,7 +75,7 @@
             <td class="num hidden sm:table-cell">{count(server.resources_count)}</td>
             <td class="num hidden sm:table-cell">{count(server.prompts_count)}</td>
             <td class="text-muted hidden max-w-56 truncate text-xs xl:table-cell" title={server.servers.join(", ")}>{server.servers.join(", ")}</td>
-            <td class="num text-muted hidden whitespace-nowrap md:table-cell">{ago(server.updated_at, now())}</td>
+            <td class="num text-muted hidden whitespace-nowrap md:table-cell">{moment(server.updated_at)}</td>
             <td class="w-10">
               <Menu label="Actions for {server.name}" triggerClass="btn btn-quiet btn-small btn-icon">
                 {#snippet trigger()}<EllipsisVertical class="size-4" aria-hidden="true" />{/snippet}

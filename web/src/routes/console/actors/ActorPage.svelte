@@ -1,12 +1,11 @@
 <script lang="ts">
   import ArrowLeft from "@lucide/svelte/icons/arrow-left";
   import { get, path as apiPath, post, withQuery } from "$lib/api";
-  import { now } from "$lib/clock.svelte";
   import { actorHref, actorOf, serverHref } from "$lib/console/addresses";
   import { cluster } from "$lib/console/cluster.svelte";
   import { exitInWords } from "$lib/console/exit";
   import { PURPOSES } from "$lib/console/kinds";
-  import { ago, count, duration, micros, moment, plural, rate, timeOrMoment } from "$lib/format";
+  import { count, duration, micros, moment, plural, rate } from "$lib/format";
   import { differences } from "$lib/json/lines";
   import { polled } from "$lib/polled.svelte";
   import { toasts } from "$lib/toasts.svelte";
@@ -121,7 +120,7 @@
     {/if}
     {#if report.last_error}
       <div class="bg-bad-soft border-bad/40 rounded-xl border p-3 text-sm">
-        <p><b class="font-semibold">Last error</b> while handling <code class="font-mono text-xs">{report.last_error.message}</code> <span class="text-muted">{ago(report.last_error.at, now())}</span></p>
+        <p><b class="font-semibold">Last error</b> while handling <code class="font-mono text-xs">{report.last_error.message}</code> <span class="text-muted">{moment(report.last_error.at)}</span></p>
         <p class="mt-0.5 break-words">{report.last_error.error}</p>
       </div>
     {/if}
@@ -167,7 +166,7 @@
             {#each exits as exit, index (index)}
               <li class="flex gap-3">
                 <span class="bg-bad mt-1.5 size-2 shrink-0 rounded-full" aria-hidden="true"></span>
-                <p class="min-w-0 break-words">{exitInWords(exit.reason)} <span class="text-faint text-xs" title={moment(exit.at)}>{ago(exit.at, now())}</span></p>
+                <p class="min-w-0 break-words">{exitInWords(exit.reason)} <span class="text-faint text-xs">{moment(exit.at)}</span></p>
               </li>
             {/each}
             <li class="flex gap-3"><span class="bg-ok mt-1.5 size-2 shrink-0 rounded-full" aria-hidden="true"></span><p>started <span class="text-faint text-xs">{moment(report.started_at)}</span></p></li>
@@ -187,7 +186,7 @@
             {#each recent as message, index (index)}
               <tr>
                 <td class="font-mono text-xs">{message.message}</td>
-                <td class="num text-muted">{timeOrMoment(message.at, now())}</td>
+                <td class="num text-muted">{moment(message.at)}</td>
                 <td class="num">{micros(message.waited_us)}</td>
                 <td class="num">{micros(message.handled_us)}</td>
                 <td>{#if message.correlation_id}<a class="link font-mono text-xs" href="#/console/traces/{message.correlation_id}">{message.correlation_id.slice(0, 8)}</a>{:else}<span class="text-faint">–</span>{/if}</td>

@@ -1,10 +1,9 @@
 <script lang="ts">
   import MailX from "@lucide/svelte/icons/mail-x";
   import { get } from "$lib/api";
-  import { now } from "$lib/clock.svelte";
   import { cluster } from "$lib/console/cluster.svelte";
   import { actorHref } from "$lib/console/addresses";
-  import { ago, count } from "$lib/format";
+  import { count, moment } from "$lib/format";
   import { polled } from "$lib/polled.svelte";
   import { param } from "$lib/query";
   import type { DeadLetter, DeadLetters } from "$lib/types";
@@ -45,7 +44,7 @@
                 <td><a class="hover:text-accent font-mono text-xs" href={actorHref(letter.actor, letter.node)}>{letter.actor}</a> {#if cluster.several}<span class="text-muted text-xs">on {cluster.nameOf(letter.node)}</span>{/if}</td>
                 <td><StatusBadge status={letter.reason} bare /></td>
                 <td class="num">{count(letter.times)}</td>
-                <td class="num text-muted whitespace-nowrap">{ago(letter.at, now())}</td>
+                <td class="num text-muted whitespace-nowrap">{moment(letter.at)}</td>
                 <td>{#if letter.correlation_id}<a class="link font-mono text-xs" href="#/console/traces/{letter.correlation_id}">{letter.correlation_id.slice(0, 8)}</a>{:else}<span class="text-faint">–</span>{/if}</td>
               </tr>
             {/each}

@@ -11,24 +11,18 @@
 
   let { history, events = [] }: { history: CallHistory; events?: ClusterEvent[] } = $props();
 
-  const MARK_CHARS_MAX = 26;
   const points = $derived(pointsOf(history));
   const times = $derived(points.map(({ at }) => at));
   const range = $derived<[number, number]>([times[0] ?? Date.parse(history.since), Date.parse(history.until)]);
-  const marks = $derived(events.filter(({ severity }) => severity !== "info").map(({ at, text }) => ({ at: Date.parse(at), text: beginningOf(text) })));
+  const marks = $derived(events.filter(({ kind }) => kind === "failover").map(({ at, subject }) => ({ at: Date.parse(at), text: `${subject} failed` })));
   const line = (label: string, tone: Tone, key: keyof (typeof points)[number], hasBars = false) => ({ label, tone, hasBars, values: points.map((point) => point[key]) });
   const { calls, p50_ms, p95_ms } = $derived(history.total);
   const causes = $derived((["failed", "refused", "cancelled"] as const).filter((cause) => history.total[cause] > 0).map((cause) => `${count(history.total[cause])} ${cause}`));
   const charts = $derived([
     { title: "Calls", value: count(calls), note: "", format: rate, series: [line("per minute", "accent", "perMinute", true)] },
-    { title: "Without result", value: percent(calls > 0 ? withoutResult(history.total) / calls : null), note: causes.join(", "), format: percent, series: [line("share of calls", "bad", "withoutResult", true)] },
+    { title: "Without result", value: percent(calls > 0 ? withoutResult(history.total) / calls : null), note: causes.join(", "), format: percent, series: [line("share of calls", "warn", "withoutResult", true)] },
     { title: "Duration (p95)", value: duration(p95_ms), note: p50_ms ? `median ${duration(p50_ms)}` : "", format: duration, series: [line("p95", "warn", "p95"), line("p50", "accent", "p50")] },
   ]);
-
-  function beginningOf(text: string): string {
-    const [clause = ""] = text.split(/[.,:](?: |$)/);
-    return clause.length > MARK_CHARS_MAX ? `${clause.slice(0, MARK_CHARS_MAX)}…` : clause;
-  }
 </script>
 
 <div class="grid grid-cols-1 gap-4 lg:grid-cols-3">

@@ -49,7 +49,7 @@
         <tr>
           <td class="wrap-anywhere"><a class="[&[href]]:hover:text-accent font-medium" href={callsOf(group)}>{textOf(group)}</a></td>
           <td class="num">{count(group.calls)}</td>
-          <td class={["num", failed > 0 ? "text-bad font-semibold" : refused + cancelled > 0 && "text-warn font-semibold"]} title="{count(failed)} failed, {count(refused)} refused, {count(cancelled)} cancelled">{percent((failed + refused + cancelled) / group.calls)}</td>
+          <td class={["num", failed + refused + cancelled > 0 && "font-semibold"]} title="{count(failed)} failed, {count(refused)} refused, {count(cancelled)} cancelled">{percent((failed + refused + cancelled) / group.calls)}</td>
           <td class="num max-md:hidden">{count(group.refused)}</td>
           <td class="num max-md:hidden">{duration(group.p50_ms)}</td>
           <td class="num">{duration(group.p95_ms)}</td>

@@ -8,7 +8,7 @@
   import { since } from "$lib/console/history.svelte";
   import { nameText } from "$lib/console/names";
   import { serverLinks } from "$lib/console/server-links.svelte";
-  import { duration, timeOrMoment } from "$lib/format";
+  import { duration, moment } from "$lib/format";
   import { polled } from "$lib/polled.svelte";
   import { param } from "$lib/query";
   import { session } from "$lib/session.svelte";
@@ -83,7 +83,7 @@
     <tbody>
       {#each calls as call ("outcome" in call ? `${call.node} ${call.id}` : (call.long_call ?? `${call.node} ${call.id}`))}
         {@const [at, ms] = "outcome" in call ? ([call.at, call.duration_us / 1000] as const) : ([call.since, call.age_ms] as const)}
-        {@const time = timeOrMoment(at, Date.now())}
+        {@const time = moment(at)}
         {@const server = nameText(call.server, "server")}
         {@const title = `${server} · ${call.name ?? call.method}`}
         {@const href = "outcome" in call ? callHref(call.id) : call.correlation_id && withQuery(`#/console/traces/${call.correlation_id}`, { at })}

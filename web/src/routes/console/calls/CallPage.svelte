@@ -61,6 +61,7 @@
         {@render fact("Duration", statusOf(call) === "outcome_unknown" ? "unknown" : micros(call.duration_us))}
         {@render fact("Node", node_name)}
         {@render fact("Method", call.via ? `${call.method} through ${call.via}` : call.method)}
+        {@render fact("HTTP status", call.http_status?.toString())}
         {@render fact("Error code", call.code, errorHref(call.code ?? ""))}
         {@render fact("Access rule", call.rule === decider?.rule ? undefined : call.rule, `#/access/rules?show=${call.rule}`)}
         {@render fact("Approved by", call.approved_by)}

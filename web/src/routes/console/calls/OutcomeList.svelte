@@ -3,8 +3,7 @@
   import GraduationCap from "@lucide/svelte/icons/graduation-cap";
   import { link } from "svelte-spa-router";
   import { del, get } from "$lib/api";
-  import { now } from "$lib/clock.svelte";
-  import { ago } from "$lib/format";
+  import { moment } from "$lib/format";
   import { polled } from "$lib/polled.svelte";
   import { session } from "$lib/session.svelte";
   import { type Sort, type SortKey, sorted } from "$lib/sort";
@@ -66,7 +65,7 @@
             <td class="num">{times(row.failed)}</td>
             <td class="num">{times(row.corrected)}</td>
             <td class="num">{row.standing.toFixed(2)}</td>
-            <td class="num text-muted whitespace-nowrap">{ago(row.last_at, now())}</td>
+            <td class="num text-muted whitespace-nowrap">{moment(row.last_at)}</td>
             {#if session.may("admin")}
               <td class="text-right"><button type="button" class="btn btn-small" aria-label="Reset the success rate of {row.tool} on {row.server}" onclick={() => (forgetting = row)}>Reset</button></td>
             {/if}

@@ -64,7 +64,7 @@
 {:else if dialog === "restore"}
   <Confirm title="Restore a backup" action="Restore" typed="replace-everything" onconfirm={restore} onclose={close}>
     <p>The backup replaces all servers, users, keys, access rules, limits, secrets, conversations and documents.</p>
-    <label class="label">Backup file<input type="file" class="field mt-1 py-1.5" required bind:files /></label>
+    <label class="label">Backup file<input type="file" class="mt-1 block text-xs" required bind:files /></label>
     {@render passphraseField()}
   </Confirm>
 {/if}

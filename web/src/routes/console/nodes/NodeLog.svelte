@@ -1,6 +1,6 @@
 <script lang="ts">
   import { get } from "$lib/api";
-  import { timeOfDay } from "$lib/format";
+  import { moment } from "$lib/format";
   import { polled } from "$lib/polled.svelte";
   import { param } from "$lib/query";
   import Choice from "../../../components/Choice.svelte";
@@ -20,7 +20,7 @@
       <!-- svelte-ignore a11y_no_noninteractive_tabindex (a scrollable region must be reachable by keyboard) -->
       <ol class="max-h-80 space-y-1 overflow-y-auto p-4 font-mono text-xs wrap-anywhere" tabindex="0" aria-label="Lines">
         {#each items.toReversed() as { at, level, message, fields }, index (index)}
-          <li class={COLORS[level]}><span class="text-muted">{timeOfDay(at)} {level}</span> {message} <span class="text-muted">{Object.entries(fields).map((field) => field.join("=")).join(" ")}</span></li>
+          <li class={COLORS[level]}><span class="text-muted">{moment(at)} {level}</span> {message} <span class="text-muted">{Object.entries(fields).map((field) => field.join("=")).join(" ")}</span></li>
         {:else}
           <li class="text-muted">No lines</li>
         {/each}

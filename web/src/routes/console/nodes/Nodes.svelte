@@ -1,9 +1,8 @@
 <script lang="ts">
   import Plus from "@lucide/svelte/icons/plus";
   import { get } from "$lib/api";
-  import { now } from "$lib/clock.svelte";
   import { watchEvents, watchHistory } from "$lib/console/history.svelte";
-  import { ago, count, duration, micros } from "$lib/format";
+  import { count, duration, micros, moment } from "$lib/format";
   import { polled } from "$lib/polled.svelte";
   import { addsFromAddress } from "$lib/query";
   import { session } from "$lib/session.svelte";
@@ -62,7 +61,7 @@
             <td class="num whitespace-nowrap">{member.link?.clock_skew_ms == null ? "–" : duration(member.link.clock_skew_ms)}</td>
             <td class="font-mono text-xs whitespace-nowrap">{member.edge_address || "–"}<span class="text-faint block">{member.cluster_address || "–"}</span></td>
             <td class="text-muted whitespace-nowrap">{member.version}</td>
-            <td class="num text-muted whitespace-nowrap">{ago(member.joined_at, now())}</td>
+            <td class="num text-muted whitespace-nowrap">{moment(member.joined_at)}</td>
             <td>{#if members.length > 1}<NodeActions {member} ondone={status.read} />{/if}</td>
           </tr>
         {/each}

@@ -1,6 +1,5 @@
 <script lang="ts">
-  import { now } from "$lib/clock.svelte";
-  import { ago } from "$lib/format";
+  import { moment } from "$lib/format";
   import { session } from "$lib/session.svelte";
   import type { ServerPlacement } from "$lib/types";
   import Values from "../../../components/Values.svelte";
@@ -15,7 +14,7 @@
     "Moving to": placement.moving_to,
     "Home node": placement.home,
     "Second node": placement.second,
-    "Files last copied": placement.copied_at && ago(placement.copied_at, now()),
+    "Files last copied": placement.copied_at && moment(placement.copied_at),
     "Bound by": placement.bound_by,
     Failover: !placement.bound_by && placement.on_failure,
   });

@@ -1,0 +1,89 @@
+// Warnings of the console: worst first, and the control of each remedy ends its warning.
+import assert from "node:assert/strict";
+import { once } from "node:events";
+import { createServer } from "node:http";
+import { join } from "node:path";
+import { json } from "node:stream/consumers";
+import { after, before, test } from "node:test";
+import { assertAccessibleOnAllScreens, assertNoComplaints, launch, loggedIn, visit } from "./support/browser.js";
+import { assertEventually, servers, TroupeNode } from "./support/node.js";
+
+const RESULTS = { "server/discover": { supportedVersions: ["2026-07-28"], capabilities: { tools: {} } }, "tools/list": { tools: [] } };
+const crm = createServer(async (request, response) => {
+  if (request.headers.authorization !== "Bearer valid-token") return response.writeHead(401).end("The access token expired");
+  const { id, method } = await json(request);
+  response.writeHead(200, { "content-type": "application/json" }).end(JSON.stringify({ jsonrpc: "2.0", id, result: { resultType: "complete", ...RESULTS[method] } }));
+});
+let node;
+let browser;
+
+before(async () => {
+  await once(crm.listen(0, "127.0.0.1"), "listening");
+  node = await TroupeNode.start();
+  browser = await launch();
+  await node.addServer("billing", servers.troubled);
+  const call = await node.mcp(node.key);
+  for (let count = 0; count < 20; count++) await call("billing__list_invoices", { all: true });
+  await node.send("PUT", "/api/v1/secrets/crm-token", { value: "former-value" });
+  await node.send("POST", "/api/v1/servers", { name: "crm", url: `http://127.0.0.1:${crm.address().port}/mcp`, headers: { Authorization: `Bearer \${secret:crm-token}` } });
+  await node.send("POST", "/api/v1/servers", { name: "wiki", command: join(node.folder, "deleted") });
+  await call("crm__find").catch(String);
+  await assertEventually(async () => assert.equal((await node.get("/api/v1/overview")).warnings.filter(({ severity }) => severity === "error").length, 3));
+});
+after(async () => {
+  await browser?.close();
+  await node?.stop();
+  crm.close();
+});
+
+const warningsOf = (page) => page.getByRole("region", { name: "Needs attention" }).getByRole("listitem");
+const withRole = async (role) => loggedIn(browser, node, {}, (await node.send("POST", "/api/v1/keys", { name: role, role })).key);
+
+test("a user learns why a server is red, without its message and without options", async () => {
+  const page = await withRole("user");
+  await visit(page, "/registry/servers/billing");
+  await page.getByText("Recent calls to this server have failed").waitFor();
+  assert.doesNotMatch(await page.locator("main").innerText(), /too many|--sharing/);
+  await assertAccessibleOnAllScreens(page, "remedies-user");
+  await visit(page, "/registry/catalog");
+  await page.getByRole("region", { name: "Entries" }).getByRole("listitem").first().getByText("/filesystem").waitFor();
+  await assertAccessibleOnAllScreens(page, "remedies-user-catalog");
+  assertNoComplaints(page, "a user");
+});
+
+test("an operator is told which remedies need an administrator", async () => {
+  const page = await withRole("operator");
+  await visit(page, "/console");
+  await warningsOf(page).first().getByText("Replace secret: ask an administrator").waitFor();
+});
+
+test("offline servers come before a failing tool, and each button leads to the end of its warning", async () => {
+  const page = await loggedIn(browser, node);
+  const [{ id }] = (await node.get("/api/v1/call-records?server=crm")).items;
+  await visit(page, `/console/calls/${id}`);
+  await page.getByText('the server returned HTTP 401: "The access token expired"').waitFor();
+  await assertAccessibleOnAllScreens(page, "remedies-call");
+
+  await visit(page, "/console");
+  const dialog = page.getByRole("dialog");
+  const assertTitles = (titles) => assertEventually(async () => assert.deepEqual(await warningsOf(page).getByRole("heading").allInnerTexts(), titles));
+  await assertTitles(["crm is offline", "wiki is offline", "billing: only errors from list_invoices"]);
+  assert.doesNotMatch((await warningsOf(page).allInnerTexts()).join(), / --|troupe /);
+  await assertAccessibleOnAllScreens(page, "remedies-overview");
+
+  await page.getByRole("button", { name: "Replace secret" }).click();
+  await dialog.getByLabel("Value").fill("valid-token");
+  await dialog.getByRole("button", { name: "Save" }).click();
+  await assertTitles(["wiki is offline", "billing: only errors from list_invoices"]);
+  await page.getByRole("button", { name: "Edit command" }).click();
+  await dialog.getByLabel("Command", { exact: true }).fill(servers.troubled.join(" "));
+  await dialog.getByRole("button", { name: "Save" }).click();
+  await assertTitles(["billing: only errors from list_invoices"]);
+  await page.getByRole("button", { name: "Restart" }).click();
+  await dialog.getByRole("button", { name: "Restart" }).click();
+  await assertTitles(["billing passed its health check after a change"]);
+  await page.getByText("Waits for a successful call of list_invoices").waitFor();
+  await (await node.mcp(node.key))("billing__list_invoices");
+  await page.getByText("No warnings.").waitFor();
+  assertNoComplaints(page, "remedies");
+});
