@@ -192,7 +192,7 @@ codes! {
 
     UpstreamUnreachable = 3001, 502, "server unreachable",
         "Troupe could not start the MCP server or connect to it, or the server rejected the request with an HTTP error. The server may still be starting.",
-        "Administrators find the cause with `troupe server test NAME` and `troupe server log NAME`, and allow a slow server more time with `troupe server set NAME --start-timeout-ms MS`.";
+        "Administrators find the cause with `troupe server test NAME` and `troupe server log NAME`. If the server only starts slowly, they allow more time with `troupe server set NAME --start-timeout-ms MS`.";
     UpstreamDied = 3002, 502, "server stopped during the call",
         "The MCP server exited, closed the connection or returned an HTTP error during the call. Troupe restarts the server. The call may have taken effect.",
         "Before you repeat the call, check whether it took effect. Skip this check if the error message says that the request can be repeated safely.";

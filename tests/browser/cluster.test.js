@@ -91,7 +91,7 @@ test("actors of the other node are seen, live, and reached", async () => {
   await page.getByRole("dialog").getByRole("button", { name: "Suspend" }).click();
   await page.getByRole("button", { name: "Resume" }).waitFor();
   await page.goto(`${alpha.base}/#/console`);
-  const warning = page.getByRole("listitem").filter({ hasText: "beta, node/registry: an operator suspended" });
+  const warning = page.getByRole("listitem").filter({ hasText: /node\/registry is suspended\s*beta/ });
   await warning.getByRole("button", { name: "Resume" }).click();
   await warning.waitFor({ state: "detached" });
   await page.goBack();

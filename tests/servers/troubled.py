@@ -11,6 +11,9 @@ printing = threading.Lock()
 
 
 def error_of(name: str, arguments: dict) -> str:
+    if "last_words" in arguments:
+        print(arguments["last_words"], file=sys.stderr, flush=True)
+        os._exit(3)
     if name == "quarterly_report":
         time.sleep(5.5)
     if name.startswith("wait"):

@@ -20,6 +20,9 @@ const ADVICE: [(&str, &str); 2] = [
     (SET_URL, "ask an administrator to set this URL"),
 ];
 
+/// Introduces the last output of a process that has had calls. That output can quote any caller's data.
+pub const OUTPUT_AFTER_CALLS: &str = " (last output, after calls: ";
+
 /// Replacement for text that only administrators can see.
 const HIDDEN: &str = "[hidden]";
 /// Minimum length of hidden text. Shorter parts of arguments and addresses are often ordinary words.
@@ -140,7 +143,11 @@ impl Messages {
             false => text,
         };
         let advised = |text: String, (advice, for_others): &(&str, &str)| text.replace(advice, for_others);
-        let text = ADVICE.iter().fold(text.to_owned(), advised);
+        let text = match text.split_once(OUTPUT_AFTER_CALLS) {
+            Some((before, _)) => format!("{before} (the server's log has its last output)"),
+            None => text.to_owned(),
+        };
+        let text = ADVICE.iter().fold(text, advised);
         pieces.iter().fold(text, hide)
     }
 }

@@ -10,8 +10,8 @@ use super::offer::{Offer, ServerKind};
 
 /// For failed calls or health checks. Errors of tools and cancellations have no code.
 pub fn for_server(server: &str, offer: &Offer, code: Option<Code>, http_status: Option<u16>) -> Remedy {
-    let edit = |label: &str, what: &str| {
-        let advice = format!("{what} with `troupe server set {server}`");
+    let edit = |label: &str, option: &str| {
+        let advice = format!("run `troupe server set {server}` with {option}");
         Remedy::new(RemedyAction::EditServer, label, advice)
     };
     if let Some(secret) = &offer.missing_secret {
@@ -19,8 +19,10 @@ pub fn for_server(server: &str, offer: &Offer, code: Option<Code>, http_status: 
     }
     match (http_status, &offer.credentials) {
         (Some(401 | 403), Some(secret)) => return set_secret("Replace secret", secret),
-        (Some(401 | 403), None) => return edit("Edit credentials", "set valid credentials"),
-        (Some(300..=399 | 404 | 405 | 410), _) => return edit("Edit URL", "correct the URL"),
+        (Some(401 | 403), None) => {
+            return edit("Edit credentials", "a valid --header, or --secret for OpenAPI");
+        }
+        (Some(300..=399 | 404 | 405 | 410), _) => return edit("Edit URL", "the right --url"),
         (Some(402 | 429), _) => {
             return Remedy::manual("Check the quota", "raise the quota or credit at the provider");
         }
@@ -49,16 +51,27 @@ pub fn for_server(server: &str, offer: &Offer, code: Option<Code>, http_status: 
             "raise upstream.connections_per_server_max on all nodes",
         ),
         (Some(Code::NoQuorum | Code::NodeUnreachable | Code::VaultSealed), _) => check_nodes(),
-        (Some(Code::SecretNotFound | Code::InvalidSecretTemplate | Code::SecretReferenceDenied), _) => {
-            edit("Edit credentials", "correct the reference to the secret")
-        }
+        (Some(Code::SecretNotFound | Code::InvalidSecretTemplate | Code::SecretReferenceDenied), _) => edit(
+            "Edit credentials",
+            "a --header or --env that names a usable secret",
+        ),
         (
             Some(Code::NoTransport | Code::OpenApiInvalid | Code::GrpcInvalid | Code::UpstreamOverloaded),
             ServerKind::Process | ServerKind::Url,
-        ) => edit("Edit server", "correct its settings"),
+        ) => edit("Edit server", "corrected settings"),
         // The process does not start.
-        (Some(Code::CommandNotFound | Code::UpstreamUnreachable), ServerKind::Process) => {
-            edit("Edit command", "repair the program, or change the command")
+        (Some(Code::CommandNotFound | Code::UpstreamUnreachable), ServerKind::Process) => edit(
+            "Edit command",
+            "the right command after --, or repair the program",
+        ),
+        (Some(Code::UpstreamTimeout), ServerKind::Url) => {
+            check_service("if it only needs more time, raise the server's timeout")
+        }
+        (None, ServerKind::Url) if http_status.is_none() => {
+            check_service("first make sure that the callers send right requests and wait long enough")
+        }
+        (Some(Code::UpstreamUnreachable), ServerKind::Url) if http_status.is_none() => {
+            check_service("if it has another address, correct the server's URL")
         }
         (_, ServerKind::Process) => {
             let advice = format!(
@@ -66,16 +79,20 @@ pub fn for_server(server: &str, offer: &Offer, code: Option<Code>, http_status: 
             );
             Remedy::new(RemedyAction::RestartServer, "Restart", advice)
         }
-        (_, ServerKind::Url) => Remedy::manual(
-            "Check the service",
-            "repair the service at the URL, or tell its provider",
-        ),
+        (_, ServerKind::Url) => check_service("if others run it, tell them"),
         (_, ServerKind::Builtin) => Remedy::new(
             RemedyAction::OpenServer,
             "Review calls",
             format!("see `troupe call list --server {server}`"),
         ),
     }
+}
+
+fn check_service(hint: &str) -> Remedy {
+    Remedy::manual(
+        "Check the service",
+        format!("repair the service at the URL; {hint}"),
+    )
 }
 
 fn set_secret(label: &str, secret: &SecretName) -> Remedy {

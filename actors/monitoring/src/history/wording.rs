@@ -221,8 +221,12 @@ fn count_in_words(group: &Group<'_, Failing>, failures: &[Calls]) -> (String, Op
 fn failure_in_words(cause: RowCause<'_>, failures: &[Calls], shows_messages: bool) -> String {
     let waited_s = median_ms(failures) as f64 / 1e3;
     let what = match (cause.http_status(), cause.code()) {
+        // The message of an OpenAPI service begins with its status.
+        (Some(status), None) if shows_messages && cause.message.contains(&format!("HTTP {status}")) => {
+            return cause.message.to_owned();
+        }
         (Some(status), _) => format!("the server returned HTTP {status}"),
-        (_, Some(Code::UpstreamTimeout)) => format!("the calls timed out after {waited_s:.1} s"),
+        (_, Some(Code::UpstreamTimeout)) => "the server did not respond within its timeout".to_owned(),
         (_, Some(code)) => cause_in_words(code).to_owned(),
         _ if cause.class() == CallClass::Cancelled => format!("the callers gave up after {waited_s:.1} s"),
         _ => "the server returned an error".to_owned(),

@@ -1,11 +1,15 @@
 //! An HTTP error of a server as part of a reason. Nodes of two releases exchange errors and health reports in a fixed form, in which
-//! only the reason has room for the status. So this module both writes and reads that text.
+//! only the reason has room for the status. So this module both writes and reads that text. An HTTP error whose body is a JSON-RPC
+//! error is the server's reply, and has the status in its data.
 
 use std::fmt;
 
+use serde_json::value::RawValue;
+use troupe_protocol::jsonrpc::edit::{self, ObjectEdits};
 use troupe_protocol::server::audience::SET_CREDENTIALS;
 
 const PREFIX: &str = "HTTP ";
+const STATUS_MEMBER: &str = "troupe/httpStatus";
 
 /// The status and the beginning of the body. Its text ends with advice.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -27,6 +31,48 @@ impl<'a> HttpError<'a> {
             status,
             body: body.map_or("", |(body, _)| body),
         })
+    }
+}
+
+/// A JSON-RPC error with the status that it came with. `None` if the status may be about the request, or the data is no object.
+pub fn with_status(error: &RawValue, status: u16) -> Option<Box<RawValue>> {
+    if !matches!(status, 401 | 500..) {
+        return None;
+    }
+    let with = |object: &RawValue, name: &str, value: String| {
+        edit::with_members(
+            object,
+            &ObjectEdits {
+                set: vec![(name, value.into())],
+                ..ObjectEdits::default()
+            },
+        )
+    };
+    let data = edit::member(error, "data")
+        .filter(|data| data.get() != "null")
+        .or(edit::known("{}"))?;
+    let data = with(data, STATUS_MEMBER, status.to_string())?;
+    RawValue::from_string(with(error, "data", data)?).ok()
+}
+
+/// The status that [`with_status`] has added.
+pub fn status_of(error: &RawValue) -> Option<u16> {
+    edit::member(edit::member(error, "data")?, STATUS_MEMBER)?
+        .get()
+        .parse()
+        .ok()
+}
+
+/// The message of a JSON-RPC error for a reason, with its HTTP status if it has one.
+pub fn error_in_words(error: &RawValue) -> String {
+    let message = edit::string_member(error, "message").unwrap_or(error.get().into());
+    match status_of(error) {
+        Some(status) => HttpError {
+            status,
+            body: &message,
+        }
+        .to_string(),
+        None => message.into_owned(),
     }
 }
 
@@ -66,6 +112,16 @@ mod tests {
                 assert_eq!(HttpError::find_in(&reason), Some(error));
             }
         }
+    }
+
+    #[test]
+    fn a_reply_keeps_its_data_beside_the_status() {
+        let error = edit::known(r#"{"code":1,"message":"down","data":{"n":1.50}}"#).unwrap();
+        let marked = with_status(error, 503).unwrap();
+        assert!(marked.get().contains(r#""n":1.50"#), "{marked}");
+        assert_eq!(error_in_words(&marked), "HTTP 503 (down)");
+        assert!(with_status(error, 400).is_none());
+        assert!(with_status(edit::known(r#"{"code":1,"data":"text"}"#).unwrap(), 503).is_none());
     }
 
     #[test]

@@ -211,6 +211,10 @@ fn explanation_in_words(explanation: CallExplanation) -> String {
     let facts = [
         ("call", Some(called(&record))),
         ("outcome", Some(outcome_in_words(&record))),
+        (
+            "status",
+            record.http_status.map(|status| format!("HTTP {status}")),
+        ),
         ("time", Some(record.at.to_string())),
         ("duration", took(&record)),
         ("client", Some(record.principal)),

@@ -79,7 +79,7 @@ async fn respond(
             };
             let latency_ms = fastrand::u64(server.latency_ms / 2..=server.latency_ms * 3 / 2);
             tokio::time::sleep(Duration::from_millis(latency_ms)).await;
-            // Counted, because random failures come in clusters, which would raise a warning.
+            // Counted, so that every run of the demo has the same share of failures.
             calls.set(calls.get().wrapping_add(1));
             let outcome = match &server.failure {
                 Some(failure) if calls.get().is_multiple_of(failure.one_in) => Err(failure.text.clone()),

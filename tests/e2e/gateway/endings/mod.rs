@@ -1,6 +1,7 @@
 //! Every way in which a request for a server can end without its result: each is counted once, and raises a warning if it lasts.
 
 mod cases;
+mod causes;
 mod codes;
 
 use std::collections::BTreeMap;

@@ -35,7 +35,7 @@
   {#each client.revoked_keys.filter((key) => (key.name === client.key) === isAsked) as key, index (index)}
     <p class="panel flex flex-wrap items-center gap-3 px-4 py-2 text-sm">
       <StatusBadge status="revoked" />
-      <span class="min-w-0 flex-1 basis-48 break-words">The key <b class="font-medium">{key.name}</b> was revoked {moment(key.revoked_at)}. Troupe refuses clients that still send it.</span>
+      <span class="min-w-0 flex-1 basis-48 break-words">The key <b class="font-medium">{key.name}</b> was revoked on {moment(key.revoked_at)}. Troupe refuses clients that still send it.</span>
       {#if session.may("admin") && (client.user || !key.user) && !client.keys.some(({ name }) => name === key.name)}<button type="button" class="btn btn-small" onclick={() => (replacing = key.name)}>New key</button>{/if}
     </p>
   {/each}

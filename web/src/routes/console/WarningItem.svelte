@@ -48,7 +48,7 @@
     if (warning.scope === "cluster" || warning.scope === "node") return subject ? actorHref(subject, node) : nodeHref;
     return subject && withQuery(serverHref(subject), { tool, period });
   });
-  const facts = $derived([cluster.several && node && `On ${cluster.nameOf(node)}`, since && `Since ${moment(since)}`, warning.waits_for && `Waits for ${warning.waits_for}`].filter(Boolean));
+  const facts = $derived([since && `Since ${moment(since)}`, warning.waits_for && `Waits for ${warning.waits_for}`].filter(Boolean));
   const Icon = $derived(severity === "info" ? Info : TriangleAlert);
 </script>
 
@@ -61,6 +61,7 @@
       <div class="flex flex-wrap items-baseline gap-x-3">
         <!-- A node of release 0.4 sends only the text. -->
         <h3 class="font-semibold">{#if detailsHref}<a class="hover:text-accent decoration-line-strong underline underline-offset-2" href={detailsHref}>{warning.title || warning.text}</a>{:else}{warning.title}{/if}</h3>
+        {#if cluster.several && node}<span class="chip">{cluster.nameOf(node)}</span>{/if}
         <p class={["text-muted text-xs", remedy && "max-sm:hidden"]}>{facts.join(" · ")}</p>
       </div>
       <p>{@render withCode(warning.reason)}</p>

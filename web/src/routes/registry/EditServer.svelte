@@ -66,6 +66,8 @@
     .detail(untrack(() => name))
     .then((detail) => {
       server = detail;
+      // For completion alone: a server that does not answer can be edited all the same.
+      if (detail.status !== "offline") registry.tools(detail.name).then((offered) => (tools = offered.map((tool) => tool.name)), () => undefined);
       title = detail.title ?? "";
       description = detail.description;
       labels = detail.labels.join(", ");
@@ -94,8 +96,6 @@
       }
     })
     .catch((reason) => (error = reason));
-  // For completion alone: a server that does not answer can be edited all the same.
-  registry.tools(untrack(() => name)).then((offered) => (tools = offered.map((tool) => tool.name)), () => undefined);
 
   function connectionChange(server: ServerDetail): ServerPatch {
     const headers = changeOf(pairs);

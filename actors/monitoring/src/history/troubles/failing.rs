@@ -7,6 +7,8 @@
 //! | errors of a tool | 20 in a row, or 5 in a row from 3 callers | one success |
 //! | cancellations | 5 in a row, while the tool answers nobody | one response |
 
+use std::borrow::Cow;
+
 use serde::{Deserialize, Serialize};
 use troupe_protocol::call_record::CallRecordOutcome;
 use troupe_protocol::error::Code;
@@ -15,10 +17,13 @@ use super::seen::those;
 use super::{BAD_CALLS_MIN, DAY_US, Judge, MINUTE_US, Offer, RECENT_US, State, Trouble, Troubles};
 use crate::history::cause::{CallClass, RowCause};
 use crate::history::counting::TRAIL_CALLS_MAX;
+use crate::history::offer::ServerKind;
 use crate::history::trail::{Calls, Kind, SECOND_US, Subject, ranked, total};
 
 /// Fewer callers may all have made a mistake.
 const CALLERS_MIN: usize = 3;
+/// One call may have run by chance when its process ended.
+const CRASHES_MIN: u64 = 2;
 /// Failures in a row count once there was no success for so long, because the next success may still be at another node.
 const SETTLED_US: i64 = 10 * SECOND_US;
 
@@ -55,6 +60,12 @@ impl Failing {
 
 impl Judge<'_> {
     pub(super) fn of_tool(&self, tool: &Subject, before: &Trouble, offer: &Offer) -> Trouble {
+        let mut offer = Cow::Borrowed(offer);
+        if offer.kind == ServerKind::Process && self.ends_its_process(tool, before) {
+            // The next process passes its health checks until the tool is called.
+            offer.to_mut().outage_ended_us = 0;
+        }
+        let offer = offer.as_ref();
         let trail = self
             .seen(tool, before, offer.since_us, |call| is_relevant(call, offer))
             .trail;
@@ -123,7 +134,7 @@ impl Judge<'_> {
         if let Some(since_us) = before.since_us().or(failures.first().map(|call| call.at_us)) {
             failing.since_us = since_us;
         }
-        failing.cause = self.cause_of(subject, &failures, open);
+        failing.cause = self.cause_of(subject, offer, &failures, open);
         // After a remedy, one success or a quiet day is enough.
         let is_confirmed = last_success.is_some_and(|call| call.at_us > offer.changed_us)
             || self.now_us - offer.changed_us >= DAY_US;
@@ -131,6 +142,17 @@ impl Judge<'_> {
             return Trouble::ended(offer.changed_us);
         }
         before.with(State::Failing(failing))
+    }
+
+    fn ends_its_process(&self, tool: &Subject, before: &Trouble) -> bool {
+        let died = Some(Code::UpstreamDied);
+        if matches!(&before.state, State::Failing(failing) if failing.main_cause().code() == died) {
+            return true;
+        }
+        let is_crash = |call: &Calls| call.series.code() == died && call.at_us > before.ended_us;
+        [self.trails, self.steps]
+            .iter()
+            .any(|calls| total(&those(&calls.of(tool), is_crash)) >= CRASHES_MIN)
     }
 
     /// Faults without a response between them are one outage, which that response has ended.
@@ -142,9 +164,19 @@ impl Judge<'_> {
         outages.count() > 1 && total(&of_class(&recent, CallClass::ServerFault)) >= BAD_CALLS_MIN
     }
 
-    /// An open circuit is only the effect of earlier faults, which may have left the trail.
-    fn cause_of(&self, subject: &Subject, failures: &[Calls], open: Option<&Failing>) -> String {
-        let is_direct = |call: &Calls| call.series.code() != Some(Code::CircuitOpen);
+    /// An open circuit, or a process that waits for its restart, is only the effect of earlier faults, which may have left the trail.
+    fn cause_of(
+        &self,
+        subject: &Subject,
+        offer: &Offer,
+        failures: &[Calls],
+        open: Option<&Failing>,
+    ) -> String {
+        let is_direct = |call: &Calls| match call.series.code() {
+            Some(Code::CircuitOpen) => false,
+            Some(Code::UpstreamUnreachable) => offer.kind != ServerKind::Process,
+            _ => true,
+        };
         let of_server = || {
             let steps = self.steps.of(&Subject::new(Kind::Server, &subject.scope, ""));
             commonest_recent_cause(those(&of_class(&steps, CallClass::ServerFault), is_direct))
@@ -178,8 +210,13 @@ fn is_relevant(call: &Calls, offer: &Offer) -> bool {
     if cause.code() == Some(Code::ToolHeld) {
         return offer.has_held_tools;
     }
-    // Health checks that have seen an outage can also tell its end.
-    !call.is_bad() || call.at_us > offer.outage_ended_us
+    // Health checks that have seen an outage can also tell its end. OpenAPI and gRPC services report one as errors of tools.
+    let outlasts_outage = if offer.kind == ServerKind::Url {
+        !call.is_bad()
+    } else {
+        is_response(call)
+    };
+    outlasts_outage || call.at_us > offer.outage_ended_us
 }
 
 fn is_response(call: &Calls) -> bool {

@@ -9,6 +9,7 @@ use troupe_protocol::id::NodeId;
 
 use super::*;
 use crate::history::counting::{Durations, Row, Series, TRAIL_CALLS_MAX};
+use crate::history::offer::ServerKind;
 use crate::history::trail::OwnTrails;
 use crate::history::wording::{self, Found};
 
@@ -322,6 +323,22 @@ fn the_end_of_an_outage_ends_its_warning_without_a_call() {
     // The node has restarted.
     cluster.offer().outage_ended_us = 0;
     assert_eq!(cluster.count(), 0);
+}
+
+#[test]
+fn a_restart_does_not_clear_a_tool_that_ends_its_process() {
+    let mut cluster = Cluster::new();
+    cluster.offer().kind = ServerKind::Process;
+    for (times, error) in [(3, "T3002: died\tstatus 3"), (30, "T3001: server unreachable")] {
+        for _ in 0..times {
+            cluster.call(&series("order", "bot", CallRecordOutcome::Lost, error), 5);
+        }
+    }
+    cluster.offer().outage_ended_us = cluster.wait(5).now_us;
+    for seconds in [0, DAY_S] {
+        assert!(cluster.wait(seconds).text().contains("status 3"));
+    }
+    assert_eq!(cluster.calls("order", ".").count(), 0);
 }
 
 #[test]

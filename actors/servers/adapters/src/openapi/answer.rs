@@ -54,30 +54,40 @@ pub(super) async fn result_of(
         .headers()
         .iter()
         .filter(|(name, _)| is_shown(name.as_str()) && !response.status().is_redirection());
-    let mut lines: Vec<String> = shown
-        .map(|(name, value)| format!("{name}: {}", String::from_utf8_lossy(value.as_bytes())))
-        .collect();
     // The link to the next page repeats the query.
-    for secret in credentials
-        .iter()
-        .map(|credential| credential.value.expose_secret())
-        .filter(|secret| !secret.is_empty())
+    let lines: Vec<String> = shown
+        .map(|(name, value)| format!("{name}: {}", String::from_utf8_lossy(value.as_bytes())))
+        .map(|line| without_credentials(line, credentials))
+        .collect();
+    let mut result = result_of_body(response, bytes_max, &lines).await;
+    if result["isError"] == true
+        && let Value::String(text) = &mut result["content"][0]["text"]
     {
+        // Services repeat the credentials that they reject.
+        *text = without_credentials(std::mem::take(text), credentials);
+    }
+    if let Some(content) = result["content"].as_array_mut().filter(|_| !lines.is_empty()) {
+        content.push(text_block(&lines.join("\n")));
+    }
+    result
+}
+
+fn without_credentials(mut text: String, credentials: &[&Credential]) -> String {
+    for credential in credentials {
+        let value = credential.value.expose_secret();
+        let secret = value.strip_prefix("Bearer ").unwrap_or(value);
+        if secret.is_empty() {
+            continue;
+        }
         for form in [
             secret.to_owned(),
             encoded(secret),
             url::form_urlencoded::byte_serialize(secret.as_bytes()).collect(),
         ] {
-            lines
-                .iter_mut()
-                .for_each(|line| *line = line.replace(&form, "[secret]"));
+            text = text.replace(&form, "[secret]");
         }
     }
-    let mut result = result_of_body(response, bytes_max, &lines).await;
-    if let Some(content) = result["content"].as_array_mut().filter(|_| !lines.is_empty()) {
-        content.push(text_block(&lines.join("\n")));
-    }
-    result
+    text
 }
 
 /// Begins the text of a failed operation.

@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use serde_json::json;
 use tokio::sync::Semaphore;
+use troupe_protocol::error::Code;
 use troupe_protocol::health::{HealthReport, HealthStatus};
 use troupe_protocol::server::ServerName;
 use troupe_protocol::upstream::StartStep;
@@ -297,7 +298,9 @@ impl Prober {
             report.starting = starting;
             report.last_probe = Some(now);
             report.failures_in_a_row = failures;
-            if !is_first_start {
+            // An open circuit is only the effect of the failure that is reported already.
+            let hides_cause = failure.code == Code::CircuitOpen && failures > 1;
+            if !is_first_start && !hides_cause {
                 report.last_error = Some(failure.reason);
                 report.search_path = failure.search_path;
                 report.last_error_code = Some(failure.code.to_string());
@@ -390,7 +393,7 @@ fn timed_out(within: Duration, is_starting: bool) -> Failure {
     Failure {
         reason: format!("the server did not respond within {} ms", within.as_millis()),
         search_path: None,
-        code: troupe_protocol::error::Code::UpstreamTimeout,
+        code: Code::UpstreamTimeout,
         is_lasting: false,
         is_starting,
     }

@@ -6,6 +6,7 @@ use std::time::Duration;
 use futures::future::{BoxFuture, TryFutureExt};
 use tokio::time::Instant;
 use troupe_outbound::UpstreamError;
+use troupe_outbound::http_error::error_in_words;
 use troupe_protocol::error::Code;
 use troupe_protocol::jsonrpc::{ErrorObject, RawReply, code as jsonrpc_code};
 use troupe_protocol::mcp::{Era, ListKind, method};
@@ -237,12 +238,9 @@ fn rejection_in(method: &str, reply: &RawReply) -> Option<Rejection> {
     let RawReply::Error(error) = reply else {
         return None;
     };
-    let (code, words) = match ErrorObject::read(error) {
-        Some(error) => (error.code, error.message),
-        None => (jsonrpc_code::INTERNAL_ERROR, error.get().to_owned()),
-    };
+    let code = ErrorObject::read(error).map_or(jsonrpc_code::INTERNAL_ERROR, |error| error.code);
     (code != jsonrpc_code::METHOD_NOT_FOUND).then(|| Rejection {
-        reason: format!("{method} failed: {words}"),
+        reason: format!("{method} failed: {}", error_in_words(error)),
         code: Code::UpstreamProtocol,
     })
 }

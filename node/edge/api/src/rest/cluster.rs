@@ -316,7 +316,11 @@ mod tests {
 
     #[test]
     fn a_single_node_is_not_told_to_start_others() {
-        let text = |voters| warnings_of(&without_quorum(voters), &Default::default()).remove(0).text;
+        let text = |voters| {
+            warnings_of(&without_quorum(voters), &Default::default())
+                .remove(0)
+                .text
+        };
         assert!(text(1).contains("more processor time"), "{}", text(1));
         assert!(text(3).contains("start the missing nodes"), "{}", text(3));
     }

@@ -19,6 +19,7 @@ use parking_lot::Mutex;
 use serde_json::value::RawValue;
 use tokio::time::Instant;
 use troupe_outbound::UpstreamError;
+use troupe_outbound::http_error::error_in_words;
 use troupe_protocol::access::{ToolAnnotation, ToolAnnotations};
 use troupe_protocol::error::Code;
 use troupe_protocol::jsonrpc::edit::{self, ObjectEdits};
@@ -402,8 +403,7 @@ impl PooledServer {
                 // The server declared a list that it does not have, or lists resources but no templates.
                 RawReply::Error(error) if is_method_not_found(&error) => break,
                 RawReply::Error(error) => {
-                    let words = ErrorObject::read(&error)
-                        .map_or_else(|| error.get().to_owned(), |error| error.message);
+                    let words = error_in_words(&error);
                     return Err(UpstreamError::Rejected {
                         server: self.name.clone(),
                         method: kind.method().to_owned(),

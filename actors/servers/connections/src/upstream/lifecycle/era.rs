@@ -2,6 +2,7 @@
 
 use serde::Deserialize;
 use serde_json::Value;
+use troupe_outbound::http_error::error_in_words;
 use troupe_protocol::jsonrpc::{ErrorObject, RawReply};
 use troupe_protocol::mcp::{self, Era, ProtocolVersion, meta};
 use troupe_protocol::upstream::{ServerInfo, UpstreamInfo};
@@ -113,8 +114,7 @@ pub(in crate::upstream) fn judge_initialize(reply: &RawReply) -> Result<(Dialect
     let result = match reply {
         RawReply::Result(result) => result,
         RawReply::Error(error) => {
-            let words =
-                ErrorObject::read(error).map_or_else(|| error.get().to_owned(), |error| error.message);
+            let words = error_in_words(error);
             return Err(Failure::Protocol(format!(
                 "the server rejected `initialize` ({words})"
             )));

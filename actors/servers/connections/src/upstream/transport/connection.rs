@@ -10,7 +10,7 @@ use serde_json::value::RawValue;
 use tokio_util::task::AbortOnDropHandle;
 use troupe_outbound::caller_name::CallerHeaders;
 use troupe_outbound::{BuiltinServer, LocalCall};
-use troupe_policy::CALLS;
+use troupe_policy::{CALLS, is_tool_error};
 use troupe_protocol::jsonrpc::RawReply;
 use troupe_protocol::mcp::{ClientCapabilities, Era, method};
 use troupe_protocol::trace::TraceParent;
@@ -140,7 +140,19 @@ impl Connection {
         let _in_flight = InFlight::new(&self.calls_in_flight);
         if let Link::Local(server) = &self.link {
             let answered = boxed(|| self.call_local(&**server, call)).await;
-            return answered.map_err(|failure| failure.cleaned(&self.connection_context.log));
+            return match answered {
+                // A service's error may repeat the headers that it got.
+                Ok(RawReply::Result(result)) if is_tool_error(&result) => self
+                    .connection_context
+                    .without_secrets(&result)
+                    .map(RawReply::Result),
+                answered => answered.map_err(|failure| failure.cleaned(&self.connection_context.log)),
+            };
+        }
+        if self.is_process() && CALLS.contains(&call.method) {
+            self.connection_context
+                .has_had_calls
+                .store(true, Ordering::Relaxed);
         }
         let line = self.dialect.request_in_trace(
             call.id,

@@ -5,6 +5,7 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, OnceLock};
 
 use parking_lot::Mutex;
+use serde_json::value::RawValue;
 use tokio::sync::{Notify, oneshot};
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
@@ -59,6 +60,8 @@ pub(in crate::upstream) struct ConnectionContext {
     pub abandoned: Notify,
     /// Set by each response and each report of progress.
     pub has_responded: AtomicBool,
+    /// Whether the server has got data of a caller.
+    pub has_had_calls: AtomicBool,
     pub suspensions: Mutex<Suspensions>,
     forbidden: ForbiddenRequests,
     on_notice: OnNotice,
@@ -88,6 +91,7 @@ impl ConnectionContext {
             profile,
             era: OnceLock::new(),
             abandoned: Notify::new(),
+            has_had_calls: AtomicBool::new(false),
             has_responded: AtomicBool::new(false),
             suspensions: Mutex::default(),
             forbidden: ForbiddenRequests::default(),
@@ -327,6 +331,12 @@ impl ConnectionContext {
     /// Waits until the connection has ended and its reason is known.
     pub async fn ended(&self) {
         self.gone.cancelled().await;
+    }
+
+    /// An error of the server without the server's secrets.
+    pub fn without_secrets(&self, error: &RawValue) -> Result<Box<RawValue>, Failure> {
+        let cleaned = self.log.clean(error.get());
+        RawValue::from_string(cleaned.clone()).map_err(|_| Failure::Protocol(cleaned))
     }
 
     /// Whether the connection has ended. Each call reads this several times, so it takes no lock.

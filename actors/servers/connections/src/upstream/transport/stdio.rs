@@ -19,6 +19,7 @@ use tokio_util::sync::CancellationToken;
 use tokio_util::task::AbortOnDropHandle;
 use troupe_protocol::jsonrpc::{self, Message, ParseError, RawReply, edit};
 use troupe_protocol::server::SandboxSupport;
+use troupe_protocol::server::audience::OUTPUT_AFTER_CALLS;
 use troupe_protocol::upstream::LogSource;
 use troupe_sandbox::Refusals;
 
@@ -357,7 +358,11 @@ impl Pump {
         let mut reason = status.unwrap_or(reason);
         let last_words = self.connection_context.log.last_words();
         if !last_words.is_empty() && !self.stop.is_cancelled() {
-            reason = format!("{reason} (last output: {last_words})");
+            reason = if self.connection_context.has_had_calls.load(Ordering::Relaxed) {
+                format!("{reason}{OUTPUT_AFTER_CALLS}{last_words})")
+            } else {
+                format!("{reason} (last output: {last_words})")
+            };
             if let Some(variable) = self.connection_context.log.missing_variable() {
                 reason = format!("{reason}; set the environment variable with --env {variable}=VALUE");
             }

@@ -84,7 +84,10 @@ pub(super) async fn show_overview(
         .warnings
         .extend(without_repetitions(&of_nodes, figures.len()));
     overview.warnings = without_effects(&overview.warnings, state.node_id);
-    overview.warnings.sort_by_key(|found| found.warning.harm_order());
+    // A warning with an ID is about some calls, and an outage about all.
+    overview
+        .warnings
+        .sort_by_key(|found| (found.warning.harm_order(), found.id.is_some()));
     overview.warnings.truncate(WARNINGS_MAX);
     Json(overview)
 }

@@ -9,7 +9,7 @@ use regex::{Captures, Regex};
 use serde_json::Value;
 use serde_json::value::RawValue;
 use troupe_outbound::UpstreamError;
-use troupe_outbound::http_error::HttpError;
+use troupe_outbound::http_error::{HttpError, status_of};
 use troupe_policy::CallCause;
 use troupe_protocol::guard::SensitiveData::{Card, Email, Iban, Secret};
 use troupe_protocol::jsonrpc::{RawReply, edit};
@@ -60,7 +60,10 @@ impl UpstreamHandle {
         if matches!(transport, Transport::OpenApi { .. }) {
             cause.http_status = troupe_adapters::openapi::error_status(&message);
         }
-        if !is_shared {
+        if let RawReply::Error(error) = reply {
+            cause.http_status = status_of(error);
+        }
+        if !is_shared && !concerns_all(pool, name, cause.http_status) {
             return cause;
         }
         let log = pool.logs.of(name);
@@ -107,12 +110,15 @@ fn cause_of_failure(
         cause.http_status = Some(error.status);
         message = error.body;
     }
-    // With these, the request has not entered the caller's session.
-    let concerns_all = matches!(cause.http_status, Some(401 | 502..=504)) && !pool.is_personal(name);
-    if (is_shared || concerns_all) && !message.is_empty() {
+    if (is_shared || concerns_all(pool, name, cause.http_status)) && !message.is_empty() {
         cause.message = Some(for_operators(message, &transport, params));
     }
     cause
+}
+
+/// With these statuses, a request has not entered its caller's session.
+fn concerns_all(pool: &UpstreamConnectionPool, name: &ServerName, http_status: Option<u16>) -> bool {
+    matches!(http_status, Some(401 | 502..=504)) && !pool.is_personal(name)
 }
 
 fn transport_of(pool: &UpstreamConnectionPool, name: &ServerName) -> Option<Transport> {

@@ -19,6 +19,7 @@ use futures::future::BoxFuture;
 use serde_json::value::RawValue;
 use troupe_outbound::UpstreamError;
 use troupe_outbound::caller_name::CallerHeaders;
+use troupe_outbound::http_error::HttpError;
 use troupe_policy::{CALLS, is_server_error, is_tool_error};
 use troupe_protocol::id::ActorPath;
 use troupe_protocol::jsonrpc::{ErrorObject, RawReply};
@@ -327,6 +328,15 @@ impl PooledServer {
                 Ok(reply) => return (CallOutcome::Works, Ok(reply)),
                 Err(Failure::NotSent(_)) if connection.connection_context.is_gone() => {}
                 Err(failure) => {
+                    if failure.is_unauthorized()
+                        && self.is_without_account()
+                        && matches!(method, method::PING | method::DISCOVER)
+                    {
+                        // The next attempt to connect finds that only people with accounts are served, which is no outage.
+                        connection
+                            .connection_context
+                            .lost("the server now requires an account");
+                    }
                     let outcome = CallOutcome::of(&failure);
                     let error = self.as_login(failure).into_error(&self.name, method);
                     let mut error = self.masked(error);
@@ -489,7 +499,7 @@ impl Drop for AbandonOnDrop<'_> {
     }
 }
 
-/// The outcome of a step that makes a request. An error has only its code, because its text can quote the request.
+/// The outcome of a step that makes a request. An error has only its code and status, because its text can quote the request.
 pub(in crate::upstream) fn outcome_of(reply: &Result<RawReply, UpstreamError>) -> Outcome {
     let error = match reply {
         Ok(RawReply::Result(result)) if is_tool_error(result) => TOOL_ERROR.to_owned(),
@@ -499,7 +509,10 @@ pub(in crate::upstream) fn outcome_of(reply: &Result<RawReply, UpstreamError>) -
             None => SERVER_ERROR.to_owned(),
         },
         Err(UpstreamError::Cancelled { .. }) => return Outcome::Cancelled,
-        Err(error) => format!("{}: {}", error.code(), error.code().entry().title),
+        Err(error) => match error.server_reason().and_then(HttpError::find_in) {
+            Some(HttpError { status, .. }) => format!("{}: HTTP {status}", error.code()),
+            None => format!("{}: {}", error.code(), error.code().entry().title),
+        },
     };
     Outcome::Failed { error }
 }

@@ -11,6 +11,7 @@ use smallvec::SmallVec;
 use tokio::runtime::Handle;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, timeout};
+use troupe_outbound::http_error::{error_in_words, with_status};
 use troupe_protocol::jsonrpc::{ErrorObject, Kind, Message, ParseError, RawReply};
 use troupe_protocol::mcp::{Era, Profile, ProtocolVersion, header, meta, method};
 use troupe_protocol::retry::retry_after;
@@ -357,8 +358,7 @@ impl HttpLinkState {
         let version = self.dialect.read().version;
         let reply = self.initialize(calls::next_call_id(), profile, version).await?;
         if let RawReply::Error(error) = reply {
-            let words =
-                ErrorObject::read(&error).map_or_else(|| error.get().to_owned(), |error| error.message);
+            let words = error_in_words(&error);
             return Err(Failure::NotSent(format!(
                 "the server rejected a new session ({words})"
             )));
@@ -455,7 +455,15 @@ impl HttpLinkState {
             .filter(|message| message.kind == Kind::Response);
         let error = message.as_ref().and_then(|message| message.error);
         match error.filter(|error| ErrorObject::read(error).is_some()) {
-            Some(error) => Ok(RawReply::Error(error.to_owned())),
+            Some(error) => {
+                let status = rejection.status.as_u16();
+                let mut error = with_status(error, status).unwrap_or_else(|| error.to_owned());
+                if status == 401 {
+                    // Servers may repeat the credentials that they reject.
+                    error = self.connection_context.without_secrets(&error)?;
+                }
+                Ok(RawReply::Error(error))
+            }
             None => Err(self.failure_of(rejection)),
         }
     }
