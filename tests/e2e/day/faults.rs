@@ -121,7 +121,7 @@ impl Company {
         self.wait_warnings("no warning", <[Value]>::is_empty).await;
     }
 
-    /// Troupe cannot tell that the tool works again, and says so until somebody calls it.
+    /// Troupe cannot tell that the tool works again, and says so until its next call.
     async fn restart_books(&self, tool: &str) {
         self.run(&["server", "restart", "books"]).await;
         let is_note = |warning: &Value| {
@@ -182,7 +182,12 @@ async fn expired_token(company: &Company) {
 async fn maintenance(company: &Company) {
     let flag = company.folder.join("maintenance");
     fs::write(&flag, "").expect("a file");
-    company.call(6, "crm", "find").await;
+    // Failures that are so far apart open the circuit.
+    let mut pace = tokio::time::interval(Duration::from_millis(400));
+    for _ in 0..12 {
+        pace.tick().await;
+        company.call(1, "crm", "find").await;
+    }
     company
         .expect(
             "crm cannot serve find",

@@ -5,7 +5,7 @@
 //! | faults of the server | 5 in a row | one response |
 //! | | 5 among the last 20 calls, within five minutes | a whole trail without one |
 //! | errors of a tool | 20 in a row, or 5 in a row from 3 callers | one success |
-//! | cancellations | 5 in a row, while the tool answers nobody | one response |
+//! | cancellations | 5 in a row, while the tool answers no caller | one response |
 
 use std::borrow::Cow;
 
@@ -52,7 +52,7 @@ impl Failing {
         }
     }
 
-    /// Whether somebody has changed or restarted the server since the last failure.
+    /// Whether the server was changed or restarted since the last failure.
     pub fn precedes_change(&self, offer: &Offer) -> bool {
         self.failures().iter().all(|call| call.at_us < offer.changed_us)
     }
@@ -254,10 +254,10 @@ fn unanswered_calls(trail: &[Calls]) -> Option<Vec<Calls>> {
         call.duration_ms >= longest_ms
     });
     let last_us = patient.last()?.at_us;
-    let answers_nobody = responses
+    let is_silent = responses
         .last()
         .is_none_or(|call| last_us - call.at_us >= MINUTE_US);
-    (total(&patient) >= BAD_CALLS_MIN && answers_nobody).then_some(patient)
+    (total(&patient) >= BAD_CALLS_MIN && is_silent).then_some(patient)
 }
 
 fn commonest_recent_cause(mut failures: Vec<Calls>) -> Option<String> {

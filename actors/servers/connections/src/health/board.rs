@@ -11,6 +11,7 @@ use arc_swap::ArcSwap;
 use parking_lot::Mutex;
 use tokio::sync::broadcast;
 use troupe_cluster::shared_status::SharedStatus;
+use troupe_protocol::error::Code;
 use troupe_protocol::health::{HealthEvent, HealthHistory, HealthReport, HealthStatus};
 use troupe_protocol::server::ServerName;
 use troupe_protocol::time::Timestamp;
@@ -144,7 +145,11 @@ impl Board {
         let (before, starting_before) = (report.status, report.starting.clone());
         change(&mut report);
         report.outage_ended_at = known.report.outage_ended_at;
-        if known.report.has_outage() && !report.has_outage() {
+        // Checks that met an open circuit have not seen the fault, so later ones cannot tell its end.
+        if known.report.has_outage()
+            && !report.has_outage()
+            && known.report.last_error_code != Some(Code::CircuitOpen.to_string())
+        {
             report.outage_ended_at = Some(now);
         }
         let is_told = source == Source::OtherNode;
@@ -209,5 +214,24 @@ impl Board {
             report.status = HealthStatus::Disabled;
             report.failures_in_a_row = 0;
         });
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_an_outage_that_checks_have_seen_has_an_end() {
+        let name = ServerName::new("shop").unwrap();
+        for (code, has_end) in [(Code::UpstreamUnreachable, true), (Code::CircuitOpen, false)] {
+            let board = Board::new(Timestamp::default);
+            board.update(&name, None, |report| {
+                report.status = HealthStatus::Offline;
+                report.last_error_code = Some(code.to_string());
+            });
+            let report = board.update(&name, None, |report| report.status = HealthStatus::Online);
+            assert_eq!(report.outage_ended_at.is_some(), has_end);
+        }
     }
 }

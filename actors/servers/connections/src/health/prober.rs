@@ -299,7 +299,8 @@ impl Prober {
             report.last_probe = Some(now);
             report.failures_in_a_row = failures;
             // An open circuit is only the effect of the failure that is reported already.
-            let hides_cause = failure.code == Code::CircuitOpen && failures > 1;
+            let hides_cause =
+                failure.code == Code::CircuitOpen && failures > 1 && report.last_error_code.is_some();
             if !is_first_start && !hides_cause {
                 report.last_error = Some(failure.reason);
                 report.search_path = failure.search_path;

@@ -70,7 +70,8 @@ fn distance_warning(state: &ApiState, cluster: &ClusterStatus) -> Option<Warning
     let (distance, name) = distances.max()?;
     let round_trip_ms = distance.as_millis() as u64;
     let timing = state.config.cluster.timing();
-    let (round_trip_ms_max, advised) = (timing.round_trip_ms_max(), timing.for_round_trip(round_trip_ms));
+    let round_trip_ms_max = timing.round_trip_ms_max();
+    let advised = timing.for_round_trip(round_trip_ms);
     (round_trip_ms > round_trip_ms_max).then(|| {let reason = format!(
             "a round trip to node {name} takes {round_trip_ms} ms, but the timings of the cluster allow \
              {round_trip_ms_max} ms, so elections and leases may fail");

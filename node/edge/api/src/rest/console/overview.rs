@@ -6,6 +6,7 @@ use troupe_monitoring::history::outage_warning;
 use troupe_protocol::{
     cluster::MemberState,
     console::{Attention, NodeFigures, NodeOverview, Overview, ServerPlace},
+    error::Code,
     server::Audience,
 };
 
@@ -127,11 +128,12 @@ async fn add_servers(state: &ApiState, audience: Audience, overview: &mut Overvi
         if let Some(report) = report.filter(|report| report.has_outage()) {
             let messages = audience.messages(entry.operation.transport.as_ref());
             let offer = offer_without_tools(state, entry);
-            // Its calls fail for the same reason.
-            overview.warnings.retain(|found| found.warning.subject != name);
-            overview
-                .warnings
-                .push(outage_warning(name, &offer, report, &messages));
+            let outage = outage_warning(name, &offer, report, &messages);
+            // Failed calls open the circuit. Any other outage is the reason why they fail.
+            if !failing.contains(name) || outage.cause != Some(Code::CircuitOpen.to_string()) {
+                overview.warnings.retain(|found| found.warning.subject != name);
+                overview.warnings.push(outage);
+            }
         }
         overview.servers.push(ServerPlace {
             name: name.to_owned(),
