@@ -110,27 +110,22 @@ fn describe(warning: &ClusterWarning, status: &ClusterStatus, withdrawals: &With
                 .with_remedy(Remedy::manual("Set the clocks", "check the time synchronisation"))
         }
         ClusterWarning::VersionSkew { versions } => version_skew_warning(versions, status),
-        ClusterWarning::MemberDown { node } => {
-            if let Some(withdrawal) = withdrawals.get(node) {
-                return Warning {
-                    code: MEMBER_DOWN.to_owned(),
-                    ..withdrawal.clone()
-                };
-            }
-            let name = name_of(*node);
-            let remedy = Remedy::manual(
-                "Start the node",
-                "start it again; if it runs, check its network connection",
-            );
-            error(
-                MEMBER_DOWN,
-                Node,
-                &format!("{name} is down"),
-                &format!("node {name} is unreachable"),
-            )
-            .with_remedy(remedy)
-        }
+        ClusterWarning::MemberDown { node } => member_down_warning(&name_of(*node), withdrawals.get(node)),
     }
+}
+
+fn member_down_warning(name: &str, withdrawal: Option<&Warning>) -> Warning {
+    if let Some(withdrawal) = withdrawal {
+        return Warning {
+            code: MEMBER_DOWN.to_owned(),
+            ..withdrawal.clone()
+        };
+    }
+    let reason = format!("node {name} is unreachable");
+    let advice = "start it again; if it runs, check its network connection";
+    Warning::new(MEMBER_DOWN, WarningScope::Node, format!("{name} is down"), reason)
+        .with_severity(Severity::Error)
+        .with_remedy(Remedy::manual("Start the node", advice))
 }
 
 /// Whether the responding node is the only voter. Then no missing node can be the cause of a warning.
