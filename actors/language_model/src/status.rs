@@ -74,13 +74,14 @@ impl LanguageModelHandle {
     pub fn warnings(&self) -> Vec<Warning> {
         let warning = |model: LanguageModel| {
             let name = model.name;
-            let (severity, text) = match (model.problem, model.advice) {
-                (Some(problem), _) => (Severity::Warning, format!("{name} is unavailable: {problem}")),
-                (None, Some(advice)) => (Severity::Info, format!("{name}: {advice}")),
+            let (severity, title, reason) = match (model.problem, model.advice) {
+                (Some(problem), _) => (Severity::Warning, format!("{name} is unavailable"), problem),
+                (None, Some(advice)) => (Severity::Info, name, advice),
                 (None, None) => return None,
             };
             Some(
-                Warning::new("language_model", WarningScope::Server, "Language model", text)
+                Warning::new("language_model", WarningScope::Server, title, reason)
+                    .with_title_in_text()
                     .with_severity(severity)
                     .with_remedy(Remedy::new(
                         RemedyAction::OpenLanguageModels,
