@@ -304,8 +304,10 @@ async fn a_file_stays_until_its_record_expires() {
         let context = &bed.kept.context;
         let record = context.records.get(&run.id().to_string()).unwrap().unwrap();
         let blob: BlobId = record.blob.parse().unwrap();
-        let sweeper = context.blobs.child(&bed.system, ActorPath::new("node/blobs"));
-        let _root = testkit::start_and_wait(&bed.system, vec![sweeper]).await.unwrap();
+        // The bed's system has actors that never start.
+        let system = System::new(SystemConfig::default());
+        let sweeper = context.blobs.child(&system, ActorPath::new("node/blobs"));
+        let _root = testkit::start_and_wait(&system, vec![sweeper]).await.unwrap();
         bed.kept.sweep().await.unwrap();
         assert_eq!(context.store.blobs().contains(&blob).await, stays);
         assert_eq!(bed.kept.expired_remain_for().is_none(), stays);
