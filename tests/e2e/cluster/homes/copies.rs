@@ -218,6 +218,33 @@ async fn a_backup_during_a_slow_call_has_the_earlier_files_of_that_home_and_says
 }
 
 #[tokio::test]
+async fn a_restore_right_after_a_move_sets_the_newer_files_aside() {
+    let Some(command) = notebook::command(&["lines"]) else {
+        return;
+    };
+    let cluster = Cluster::start(2).await;
+    cluster.nodes[0]
+        .add_server_with(SERVER, &PERSONAL, &command)
+        .await;
+    let target = 1 - cluster.node_of(SERVER).await;
+    let node = &cluster.nodes[target];
+    let backup = node.scratch().join("before.backup").display().to_string();
+    let ada = person(node, "ada").await;
+    ada.add("older").await;
+    node.cli(&["backup", &backup]).await.ok();
+    ada.add("newer").await;
+    node.cli(&["server", "move", SERVER, &format!("node-{target}")])
+        .await
+        .ok();
+
+    node.cli(&["restore", &backup, "--replace-everything"]).await.ok();
+
+    ada.assert_has(&["older"], &[]).await;
+    let set_aside = std::fs::read_dir(node.data().join("servers/.set-aside")).unwrap();
+    assert_eq!(set_aside.count(), 1);
+}
+
+#[tokio::test]
 async fn planned_events_wait_for_a_slow_call_and_for_a_write_after_the_answer() {
     // Longer than a server's next node waits for calls.
     const SLOW_CALL_TAKES: Duration = Duration::from_secs(5);

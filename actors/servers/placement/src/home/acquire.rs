@@ -317,6 +317,7 @@ impl Shared {
             files.began_from.truncate(BEGINNINGS_MAX);
         } else {
             files.revertible = None;
+            files.began_from.clear();
         }
         files.copy = copy;
         files.trouble = None;

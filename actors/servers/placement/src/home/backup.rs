@@ -212,10 +212,12 @@ impl Shared {
                 let folders = self.folders(&saved.server)?.named(folder);
                 *copy = self.import(archive, folders, copy).await?;
                 if let Some(current) = current {
-                    (files.holder, files.began_from) = (current.holder, current.began_from);
+                    files.holder = current.holder;
                     files.written_on = current.written_on.or(files.written_on);
                 }
                 (files.is_restored, files.trouble) = (true, None);
+                // The backup does not go on from the present files, so they must be set aside.
+                files.began_from.clear();
             }
             // The backup has nothing to replace the server's files with.
             _ if current.is_some() => return Ok(()),
