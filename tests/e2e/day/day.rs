@@ -1,6 +1,7 @@
 //! The cluster behind its proxy, two agents of one kind, and the differences between what their models get.
 
 use std::collections::BTreeSet;
+use std::net::Ipv4Addr;
 use std::path::{Path, PathBuf};
 
 use serde_json::{Map, Value, json};
@@ -39,13 +40,9 @@ impl Day {
     pub async fn begin(client: Client) -> Option<Self> {
         client.program()?;
         let folder = tempfile::tempdir().expect("a temporary folder");
-        let paths = Paths {
-            work: new_folder(folder.path(), "work"),
-            hold_start: folder.path().join("hold-start"),
-            hold_call: folder.path().join("hold-call"),
-        };
+        let paths = Paths::create_in(folder.path());
         let starting = ClusterOptions::default().start_with_homes(3, folder.path());
-        let (servers, cluster) = tokio::join!(Servers::start(&paths), starting);
+        let (servers, cluster) = tokio::join!(Servers::start(&paths, Ipv4Addr::LOCALHOST.into()), starting);
         let servers = servers?;
         let port = Nginx::free_port();
         let nodes: Vec<_> = cluster.nodes.iter().map(|node| node.listen).collect();

@@ -15,6 +15,8 @@ use troupe_tests::node::lasting_address;
 use troupe_tests::parts::{self, CommandLine};
 use troupe_tests::{Api, Cluster, ClusterOptions, eventually};
 
+use crate::servers::{Paths, Servers};
+
 /// Several health checks, which are 30 s apart.
 const WITHIN: Duration = Duration::from_secs(150);
 const FIRST_TOKEN: &str = "first-token-of-crm";
@@ -331,6 +333,13 @@ fn ten_faults_come_first_and_end_with_their_remedies() {
                 .network(&network)
                 .founder_data(disk.join("data"));
             let cluster = options.start_with_homes(3, folder.path()).await;
+            let Some(servers) = Servers::start(&Paths::create_in(folder.path()), network.router()).await
+            else {
+                return;
+            };
+            for server in &servers.all {
+                server.add(&cluster.nodes[0], folder.path()).await;
+            }
             let mut company = Company::start(cluster, program, network.router(), folder.path()).await;
             company.expect_end().await;
             maintenance(&company).await;

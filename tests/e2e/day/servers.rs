@@ -1,5 +1,6 @@
 //! The servers of the day. Both agents share those at URLs; each gets its own processes of the commands.
 
+use std::net::{IpAddr, SocketAddr};
 use std::path::{Path, PathBuf};
 use std::process::Stdio;
 
@@ -22,6 +23,18 @@ pub struct Paths {
     pub hold_start: PathBuf,
     /// While this file exists, its tools `test` and `deploy` wait.
     pub hold_call: PathBuf,
+}
+
+impl Paths {
+    pub fn create_in(folder: &Path) -> Self {
+        let work = folder.join("work");
+        std::fs::create_dir(&work).expect("a new folder");
+        Self {
+            work,
+            hold_start: folder.join("hold-start"),
+            hold_call: folder.join("hold-call"),
+        }
+    }
 }
 
 enum Transport {
@@ -53,10 +66,10 @@ impl Server {
         }
     }
 
-    fn url(name: &'static str, port: u16, path: &str) -> Self {
+    fn url(name: &'static str, address: SocketAddr, path: &str) -> Self {
         Self {
             name,
-            transport: Transport::Url(format!("http://127.0.0.1:{port}/{path}")),
+            transport: Transport::Url(format!("http://{address}/{path}")),
             options: &[],
         }
     }
@@ -102,8 +115,12 @@ pub struct Servers {
 
 impl Servers {
     /// Starts those at URLs; `None` if a part is not set up.
-    pub async fn start(paths: &Paths) -> Option<Self> {
-        let mut listeners = Listeners::default();
+    pub async fn start(paths: &Paths, host: IpAddr) -> Option<Self> {
+        let mut listeners = Listeners {
+            host,
+            processes: Vec::new(),
+            addresses: Vec::new(),
+        };
         let cart3 = listeners.start(parts::fastmcp(3, "day/cart.py")?);
         let cart4 = listeners.start(parts::fastmcp(4, "day/cart.py")?);
         let everything = listeners.start(parts::everything_http()?);
@@ -135,9 +152,9 @@ impl Servers {
             Server::url("legal", handbooks, "legal"),
             Server::url("travel", handbooks, "travel"),
         ];
-        for port in listeners.ports {
-            eventually(&format!("a server on port {port}"), SETTLED_WITHIN, async || {
-                TcpStream::connect(("127.0.0.1", port)).await.ok()
+        for address in listeners.addresses {
+            eventually(&format!("a server at {address}"), SETTLED_WITHIN, async || {
+                TcpStream::connect(address).await.ok()
             })
             .await;
         }
@@ -148,25 +165,26 @@ impl Servers {
     }
 }
 
-#[derive(Default)]
 struct Listeners {
+    host: IpAddr,
     processes: Vec<Child>,
-    ports: Vec<u16>,
+    addresses: Vec<SocketAddr>,
 }
 
 impl Listeners {
-    /// Starts a server that listens on the port in its variable `PORT`, and returns that port.
-    fn start(&mut self, line: CommandLine) -> u16 {
-        let port = free_address().port();
+    /// Starts a server that listens at the address in its variables `HOST` and `PORT`, and returns that.
+    fn start(&mut self, line: CommandLine) -> SocketAddr {
+        let address = SocketAddr::new(self.host, free_address().port());
         let process = Command::new(&line[0])
             .args(&line[1..])
-            .env("PORT", port.to_string())
+            .env("HOST", self.host.to_string())
+            .env("PORT", address.port().to_string())
             .stdout(Stdio::null())
             .kill_on_drop(true)
             .spawn()
             .expect("the server starts");
         self.processes.push(process);
-        self.ports.push(port);
-        port
+        self.addresses.push(address);
+        address
     }
 }

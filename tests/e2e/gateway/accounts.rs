@@ -246,6 +246,36 @@ async fn people_without_an_account_see_the_tools_of_the_administrators_login() {
     called.problem(409, "T3018");
 }
 
+#[tokio::test]
+async fn the_warning_about_a_missing_login_ends_with_the_login() {
+    let tracker = IssueTracker::start().await;
+    let node = Node::start().await;
+    node.cli(&["server", "add", "tracker", "--url", &tracker.url])
+        .await
+        .ok();
+    let wait_remedy = async |label: Option<&str>| {
+        eventually("the remedy", SETTLED_WITHIN, async || {
+            let overview = node.api.get("/api/v1/overview").await.ok();
+            let mut warnings = overview["warnings"].as_array()?.iter();
+            let warning = warnings.find(|warning| warning["scope"] == "server");
+            (warning.and_then(|warning| warning["remedy"]["label"].as_str()) == label).then_some(())
+        })
+        .await;
+    };
+    wait_remedy(Some("Log in")).await;
+
+    let origin = json!({ "origin": node.api.base });
+    let started = node
+        .api
+        .post("/api/v1/servers/tracker/oauth/start", &origin)
+        .await;
+    let page = format!("{}&login=service", started.ok()["url"].as_str().unwrap());
+    let agreed = browser().get(page).send().await.unwrap();
+    Answer::of(browser().get(agreed.headers()["location"].to_str().unwrap())).await;
+
+    wait_remedy(None).await;
+}
+
 /// Waits until ada's calls use the token that she has just entered.
 async fn wait_used(ada: &Api) {
     eventually("the new token is used", SETTLED_WITHIN, async || {

@@ -15,4 +15,4 @@ async def add(ctx: Context, item: str) -> str:
     return "cart: " + ", ".join(cart)
 
 
-server.run("http", host="127.0.0.1", port=int(os.environ["PORT"]), show_banner=False, log_level="critical")
+server.run("http", host=os.environ.get("HOST", "127.0.0.1"), port=int(os.environ["PORT"]), show_banner=False, log_level="critical")

@@ -33,4 +33,4 @@ createServer(async (request, response) => {
   response.on('close', () => server.close());
   await server.connect(transport);
   await transport.handleRequest(request, response);
-}).listen(Number(process.env.PORT), '127.0.0.1');
+}).listen(Number(process.env.PORT), process.env.HOST ?? '127.0.0.1');
