@@ -4,6 +4,7 @@ use std::{process::ExitCode, time::Duration};
 
 use clap::Subcommand;
 use serde_json::{Value, json};
+use troupe_protocol::error::Code;
 use troupe_protocol::{
     api::{CallToolResponse, Page},
     routing::{ToolMatch, ToolOutcomes},
@@ -218,7 +219,13 @@ async fn call(client: &Client, first: &str, rest: &[String], output: Output) -> 
 
 /// The tool's input schema; `null` if the server does not list the tool, which the call itself reports.
 async fn input_schema(client: &Client, server: &str, tool: &str) -> Result<Value, CliError> {
-    let mut listed = client.get(&["servers", server, "tools"], &[]).await?;
+    let mut listed = match client.get(&["servers", server, "tools"], &[]).await {
+        // The call gets the same refusal, and only that one is counted.
+        Err(error) if error.has_code(Code::Unauthenticated) || error.has_code(Code::AccessDenied) => {
+            return Ok(Value::Null);
+        }
+        listed => listed?,
+    };
     let mut tools = listed["items"].as_array_mut().into_iter().flatten();
     let found = tools.find(|listed| listed["name"] == tool);
     Ok(found.map_or(Value::Null, |found| found["inputSchema"].take()))

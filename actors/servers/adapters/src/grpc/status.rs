@@ -99,6 +99,21 @@ pub(super) fn text_for_caller(status: &Status, pool: &DescriptorPool) -> Result<
     Ok(text)
 }
 
+/// The HTTP status that corresponds to the text of a failed call, if its code is about the credentials or the service itself. UNKNOWN
+/// is not: gRPC libraries send it for any exception, also for one that an argument has caused.
+pub fn error_status(text: &str) -> Option<u16> {
+    let name = text.split([':', '\n']).next()?;
+    let statuses = [
+        (Code::Unauthenticated, 401),
+        (Code::Internal, 500),
+        (Code::DataLoss, 500),
+        (Code::Unimplemented, 501),
+        (Code::DeadlineExceeded, 504),
+    ];
+    let (_, status) = statuses.into_iter().find(|(code, _)| name_of(*code) == name)?;
+    Some(status)
+}
+
 fn detail_in_words(detail: &Any, pool: &DescriptorPool) -> String {
     let name = detail.type_url.rsplit('/').next().unwrap_or_default();
     let known = pool
@@ -124,4 +139,20 @@ fn name_of(code: Code) -> String {
         name.push(c.to_ascii_uppercase());
     }
     name
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_the_code_of_a_status_accuses_the_service() {
+        for (status, expected) in [
+            (Status::unauthenticated(""), Some(401)),
+            (Status::internal("no database"), Some(500)),
+            (Status::not_found("UNAUTHENTICATED"), None),
+        ] {
+            assert_eq!(error_status(&in_words(&status)), expected, "{status}");
+        }
+    }
 }

@@ -57,9 +57,11 @@ impl UpstreamHandle {
             return cause;
         };
         // These results are Troupe's own. What another tool says of HTTP may be about any site.
-        if matches!(transport, Transport::OpenApi { .. }) {
-            cause.http_status = troupe_adapters::openapi::error_status(&message);
-        }
+        cause.http_status = match transport {
+            Transport::OpenApi { .. } => troupe_adapters::openapi::error_status(&message),
+            Transport::Grpc { .. } => troupe_adapters::grpc::error_status(&message),
+            _ => None,
+        };
         if let RawReply::Error(error) = reply {
             cause.http_status = status_of(error);
         }
