@@ -9,6 +9,7 @@ use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
 use crate::id::CorrelationId;
+use crate::upstream::SandboxRefusal;
 
 /// The root cause of an error: the last one in the chain, or the error itself if it has no cause.
 pub fn innermost<'a>(error: &'a (dyn Error + 'static)) -> &'a (dyn Error + 'static) {
@@ -628,6 +629,11 @@ pub trait Coded: Error {
     fn retry_after_s(&self) -> Option<u64> {
         self.code().is_for_load().then_some(1)
     }
+
+    /// The missing permission that may have caused the error.
+    fn sandbox_refusal(&self) -> Option<&SandboxRefusal> {
+        None
+    }
 }
 
 /// An error response of the API (`application/problem+json`, RFC 9457).
@@ -652,6 +658,9 @@ pub struct Problem {
     /// ID of the request's trace.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub correlation_id: Option<CorrelationId>,
+    /// What the sandbox refused before a server failed its test.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub sandbox_refusal: Option<Box<SandboxRefusal>>,
 }
 
 impl Problem {
@@ -666,6 +675,7 @@ impl Problem {
             code: code.to_string(),
             instance: None,
             correlation_id: None,
+            sandbox_refusal: None,
         }
     }
 }

@@ -124,6 +124,11 @@ impl Refusal {
         format!("{what} {}", self.subject())
     }
 
+    /// Whether its path no longer exists on this node.
+    pub fn is_outdated(&self) -> bool {
+        matches!(self, Self::Read(path) | Self::Write(path) if !path.exists())
+    }
+
     /// Whether these permissions include the missing one.
     pub fn is_lifted_by(&self, allowed: &troupe_protocol::server::Sandbox) -> bool {
         let is_in =
@@ -138,7 +143,6 @@ impl Refusal {
     }
 }
 
-/// The web UI finds the permission at the end of this text.
 impl fmt::Display for Refusal {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let (action, kind, value) = (self.action(), self.kind(), self.subject());

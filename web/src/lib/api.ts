@@ -13,6 +13,7 @@ export class ProblemError extends Error {
     readonly code?: string,
     readonly correlationId?: string,
     readonly type?: string,
+    readonly sandboxRefusal?: Problem["sandbox_refusal"],
   ) {
     super(message);
     this.name = "ProblemError";
@@ -128,7 +129,7 @@ export async function problemOf(response: Response): Promise<ProblemError> {
   try {
     const body = (await response.json()) as Partial<Problem>;
     const message = body.detail || body.title || response.statusText;
-    return new ProblemError(response.status, message, body.code, body.correlation_id ?? correlationId, body.type);
+    return new ProblemError(response.status, message, body.code, body.correlation_id ?? correlationId, body.type, body.sandbox_refusal);
   } catch {
     const message = PROXY_ANSWERS[response.status] ?? `${response.status} ${response.statusText}`.trim();
     return new ProblemError(response.status, message, undefined, correlationId);

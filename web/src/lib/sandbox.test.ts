@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { advisedPermission, CLOSED, processChange, processFormOf } from "./sandbox";
+import { CLOSED, processChange, processFormOf } from "./sandbox";
 
 const saved = () => processFormOf({ ...CLOSED, allow_read: ["/srv/a, b"], allow_hosts: ["example.com"] }, 90_000);
 
@@ -14,9 +14,4 @@ test("edited permissions replace the saved ones", () => {
 
 test("the sandbox and the idle stop can be turned off", () => {
   expect(processChange({ ...saved(), isSandboxed: false, idleMinutes: null }, saved())).toEqual({ sandbox: { enabled: false }, idle_stop_ms: 0 });
-});
-
-test("a refusal names its permission", () => {
-  expect(advisedPermission("refused; to allow it, set --allow-write /srv/my notes")).toEqual({ kind: "write", value: "/srv/my notes" });
-  expect(advisedPermission("Permission denied")).toBeNull();
 });

@@ -35,12 +35,6 @@ export function allowing({ kind, value }: Permission): SandboxChange {
   return { [LISTS[kind]]: [value] };
 }
 
-/** The permission that the error of a failed start advises. */
-export function advisedPermission(text: string): Permission | null {
-  const found = /; to allow it, set --allow-(read|write|host) (.+)$/.exec(text);
-  return found?.[2] ? { kind: found[1] as Kind, value: found[2] } : null;
-}
-
 export function packageInWords({ name, version, libraries_as_of, date_source, newer_version }: InstalledPackage): string {
   const date = libraries_as_of?.slice(0, 10);
   const libraries = {

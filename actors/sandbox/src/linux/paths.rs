@@ -146,7 +146,7 @@ impl Paths {
         let missing = || {
             let folder = path.parent().unwrap_or(path).display();
             format!(
-                "the allowed path {shown} does not exist on this node; create it, or let the server create it with --allow-write {folder}"
+                "the allowed path {shown} does not exist on this node; create it, or allow the server to write to {folder}"
             )
         };
         let real = self.resolve(path).ok_or_else(missing)?;

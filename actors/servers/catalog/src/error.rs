@@ -2,6 +2,7 @@
 
 use troupe_protocol::error::{Code, Coded};
 use troupe_protocol::server::ServerName;
+use troupe_protocol::upstream::SandboxRefusal;
 use troupe_registry::RegistryError;
 use troupe_store::{StoreError, WriteError};
 
@@ -20,6 +21,12 @@ pub enum CatalogError {
     Invalid(String),
     #[error("server {0} is being installed or upgraded; retry later")]
     Busy(ServerName),
+    /// A test has failed after the sandbox refused something.
+    #[error("{error}")]
+    Refused {
+        error: Box<Self>,
+        refusal: SandboxRefusal,
+    },
     #[error(transparent)]
     Registry(#[from] RegistryError),
     #[error(transparent)]
@@ -28,7 +35,26 @@ pub enum CatalogError {
     Write(#[from] WriteError),
 }
 
+impl CatalogError {
+    pub(crate) fn with_refusal(self, refusal: Option<SandboxRefusal>) -> Self {
+        match refusal {
+            Some(refusal) => Self::Refused {
+                error: Box::new(self),
+                refusal,
+            },
+            None => self,
+        }
+    }
+}
+
 impl Coded for CatalogError {
+    fn sandbox_refusal(&self) -> Option<&SandboxRefusal> {
+        match self {
+            Self::Refused { refusal, .. } => Some(refusal),
+            _ => None,
+        }
+    }
+
     fn code(&self) -> Code {
         match self {
             Self::NotFound(_) => Code::CatalogNotFound,
@@ -36,6 +62,7 @@ impl Coded for CatalogError {
             Self::EntryNotFound(_) | Self::Ambiguous(_) => Code::CatalogEntryNotFound,
             Self::Invalid(_) => Code::InvalidField,
             Self::Busy(_) => Code::WriteConflict,
+            Self::Refused { error, .. } => error.code(),
             Self::Registry(error) => error.code(),
             Self::Store(error) => error.code(),
             Self::Write(error) => error.code(),

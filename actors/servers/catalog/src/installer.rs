@@ -11,6 +11,7 @@ use troupe_protocol::error::Code;
 use troupe_protocol::mcp::ToolDescriptor;
 use troupe_protocol::server::catalog::{CatalogEntryDetail, CatalogEntryQuery, Install, InstallRequestState};
 use troupe_protocol::server::{Audience, Sandbox, ServerName};
+use troupe_protocol::upstream::SandboxRefusal;
 use troupe_registry::proposal::{Entered, SandboxLimits};
 use troupe_registry::{Installation, RegistryError, check_install_format};
 
@@ -36,7 +37,7 @@ pub(super) enum Verdict {
     /// It failed for this reason while those paths were read-only, and they cannot be copied.
     MayChangePaths(String),
     NeedsLogin,
-    Failed(String),
+    Failed(String, Option<SandboxRefusal>),
 }
 
 pub(super) fn not_installable(reason: String) -> CatalogError {
@@ -141,10 +142,11 @@ impl Catalogs {
         if let Verdict::MayChangePaths(_) = verdict {
             verdict = self.test(&installation, TestFiles::FirstStart).await?;
         }
-        if let Verdict::Failed(reason) = verdict {
+        if let Verdict::Failed(reason, refusal) = verdict {
             return Err(not_installable(format!(
                 "the server failed its test, and nothing was saved: {reason}"
-            )));
+            ))
+            .with_refusal(refusal));
         }
         self.parts.registry.install(installation).await?;
         if let Err(error) = self
@@ -201,7 +203,7 @@ impl Catalogs {
                 Verdict::NeedsLogin
             }
             (Err(error), PathUse::Unknown) => Verdict::MayChangePaths(reason_of(error)),
-            (Err(error), _) => Verdict::Failed(reason_of(error)),
+            (Err(error), _) => Verdict::Failed(reason_of(error), trial.refusal),
         })
     }
 }

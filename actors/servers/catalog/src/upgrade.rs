@@ -337,7 +337,9 @@ impl Upgrader<'_> {
                 None
             }
             Verdict::NeedsLogin => None,
-            Verdict::Failed(reason) => return Err(self.failed_test(&reason, is_unconfined)),
+            Verdict::Failed(reason, refusal) => {
+                return Err(self.failed_test(&reason, is_unconfined).with_refusal(refusal));
+            }
         };
         report.tools = old_tools
             .zip(new_tools)

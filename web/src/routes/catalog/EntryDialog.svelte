@@ -2,12 +2,13 @@
   // An entry of a catalogue: administrators install it, other users request it.
   import { untrack } from "svelte";
   import { push } from "svelte-spa-router";
+  import { ProblemError } from "$lib/api";
   import { catalogs, type EntryChoice, entered, installsAtOnce } from "$lib/catalog";
   import { serverHref } from "$lib/console/addresses";
   import { splitCommand } from "$lib/import/command";
   import { type Pair, recordOf } from "$lib/import/pairs";
   import { Resource } from "$lib/resource.svelte";
-  import { advisedPermission, CLOSED, PERMISSION_TEXTS, type Permission, processChange, processFormOf } from "$lib/sandbox";
+  import { CLOSED, PERMISSION_TEXTS, type Permission, processChange, processFormOf } from "$lib/sandbox";
   import { session } from "$lib/session.svelte";
   import { toasts } from "$lib/toasts.svelte";
   import type { CatalogEntryDetail } from "$lib/types";
@@ -41,7 +42,7 @@
   const isProcess = $derived(setup != null && setup.via !== "remote");
   const hasSandbox = $derived(setup?.has_sandbox);
   const defaults = $derived(processFormOf(detail.data?.recipe?.permissions ?? CLOSED, IDLE_STOP_MS));
-  const advised = $derived(error && advisedPermission(error.message));
+  const advised = $derived(error instanceof ProblemError ? error.sandboxRefusal : null);
 
   $effect(() => () => (isOpen = false));
   void read().then(() => {

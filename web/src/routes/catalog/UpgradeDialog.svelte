@@ -1,8 +1,9 @@
 <script lang="ts">
   // Tests another version of an installed server, shows the changes, and switches to it.
+  import { ProblemError } from "$lib/api";
   import { catalogs, entered } from "$lib/catalog";
   import { Resource } from "$lib/resource.svelte";
-  import { advisedPermission, allowing, packageInWords, PERMISSION_TEXTS } from "$lib/sandbox";
+  import { allowing, packageInWords, PERMISSION_TEXTS } from "$lib/sandbox";
   import { toasts } from "$lib/toasts.svelte";
   import type { Difference, SandboxChange, SetupInput, UpgradeReport } from "$lib/types";
   import Dialog from "../../components/Dialog.svelte";
@@ -21,7 +22,7 @@
   let restoresFiles = $state(false);
 
   const isTested = $derived(report.data?.missing.length === 0 && !report.error);
-  const advised = $derived(report.error && advisedPermission(report.error.message));
+  const advised = $derived(report.error instanceof ProblemError ? report.error.sandboxRefusal : null);
 
   void send(true);
 

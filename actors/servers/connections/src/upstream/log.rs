@@ -253,10 +253,31 @@ impl LogRing {
     }
 
     /// The last warning since the last start.
-    pub(super) fn last_warning(&self) -> Option<String> {
+    fn last_warning(&self) -> Option<String> {
         let lines = self.lines.lock();
         let last = lines.iter().rfind(|line| line.source == LogSource::Troupe)?;
         last.level.is_some().then(|| last.text.clone())
+    }
+
+    /// The refusal that the last warning is about.
+    pub(super) fn last_refusal(&self) -> Option<Refusal> {
+        let warning = self.last_warning()?;
+        self.refusals()
+            .into_iter()
+            .find(|refusal| refusal.to_string() == warning)
+    }
+
+    /// What may have made the last start fail.
+    pub(super) fn start_obstacle(&self) -> Option<String> {
+        let Some(refusal) = self.last_refusal() else {
+            return self.last_warning();
+        };
+        Some(format!(
+            "the sandbox does not allow {}; add this permission (command line: --allow-{} {})",
+            refusal.action(),
+            refusal.kind(),
+            refusal.subject()
+        ))
     }
 
     /// All lines, oldest first.

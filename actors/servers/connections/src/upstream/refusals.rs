@@ -36,13 +36,14 @@ impl UpstreamsHandle {
     ) -> Vec<SandboxRefusal> {
         let mut logs = self.connection_pool.logs.private_logs(server, principal);
         logs.push(self.connection_pool.logs.of(server));
+        // Another node has other paths.
+        let runs_here = self.connection_pool.pooled_server(server).is_some();
         let mut current = Vec::new();
         for refusal in logs.iter().flat_map(|log| log.refusals()) {
-            let shown = SandboxRefusal {
-                kind: refusal.kind(),
-                value: refusal.subject(),
-                remedy: remedy(server, &refusal),
-            };
+            if runs_here && refusal.is_outdated() {
+                continue;
+            }
+            let shown = with_remedy(server, &refusal);
             if !refusal.is_lifted_by(allowed) && !current.contains(&shown) {
                 current.push(shown);
             }
@@ -131,6 +132,14 @@ impl PooledServer {
                 self.name
             )
         })
+    }
+}
+
+pub(super) fn with_remedy(server: &ServerName, refusal: &Refusal) -> SandboxRefusal {
+    SandboxRefusal {
+        kind: refusal.kind(),
+        value: refusal.subject(),
+        remedy: remedy(server, refusal),
     }
 }
 

@@ -212,6 +212,7 @@ fn of_problem(problem: Problem) -> Problem {
         code: problem.code,
         instance: None,
         correlation_id: problem.correlation_id,
+        sandbox_refusal: None,
     }
 }
 

@@ -222,7 +222,7 @@ async fn connect_once(
     connected.map_err(|failure| match failure {
         ConnectFailure::Other(failure) => {
             let log = &dependencies.log;
-            failure.with_refusal(log.last_warning()).cleaned(log).into()
+            failure.with_refusal(log.start_obstacle()).cleaned(log).into()
         }
         not_found @ ConnectFailure::CommandNotFound { .. } => not_found,
     })

@@ -136,7 +136,7 @@ impl Startup {
     pub fn timeout_reason(&self) -> String {
         if *self.listens.borrow() {
             return "the program does not support MCP over stdio. If the program is an HTTP server, register \
-                    its URL with --url URL instead of the command"
+                    its URL instead of the command"
                 .to_owned();
         }
         let (what, timeout) = match (self.is_installing(), self.timeout) {
@@ -145,13 +145,11 @@ impl Startup {
             (false, timeout) => ("the server was not ready", timeout.duration()),
         };
         let hint = match self.is_process && !self.is_installing() {
-            true => {
-                ". If the program is an HTTP server, register its URL with --url URL instead of the command"
-            }
+            true => ". If the program is an HTTP server, register its URL instead of the command",
             false => "",
         };
         format!(
-            "{what} within {} ms. Allow more time with --start-timeout-ms MS{hint}",
+            "{what} within {} ms. Raise the start timeout (command line: --start-timeout-ms MS){hint}",
             timeout.as_millis()
         )
     }

@@ -364,7 +364,9 @@ impl Pump {
                 format!("{reason} (last output: {last_words})")
             };
             if let Some(variable) = self.connection_context.log.missing_variable() {
-                reason = format!("{reason}; set the environment variable with --env {variable}=VALUE");
+                reason = format!(
+                    "{reason}; add {variable} to the server's environment (command line: --env {variable}=VALUE)"
+                );
             }
         }
         self.connection_context.lost(&reason);

@@ -10,7 +10,7 @@ use troupe_outbound::{ConnectOptions, KeptFiles, TestFiles, UpstreamError};
 use troupe_protocol::access::{SecretName, SecretTemplate, TemplatePart};
 use troupe_protocol::mcp::{ListKind, Profile, ToolDescriptor};
 use troupe_protocol::server::{ClearText, SandboxSupport, ServerName, Transport};
-use troupe_protocol::upstream::{LogLine, UpstreamInfo};
+use troupe_protocol::upstream::{LogLine, SandboxRefusal, UpstreamInfo};
 use troupe_runtime::{Deadline, boxed_future};
 
 use super::UpstreamsHandle;
@@ -23,6 +23,7 @@ use crate::upstream::lifecycle::startup::{StartTimeout, Startup};
 use crate::upstream::lifecycle::trial;
 use crate::upstream::log::LogRing;
 use crate::upstream::messages::connect_error;
+use crate::upstream::refusals::with_remedy;
 use crate::upstream::sources::{self, SecretFailure, SecretSource};
 use crate::upstream::transport::stdio::sandboxed::{InstallAttempt, TestRun};
 
@@ -38,6 +39,8 @@ pub struct Trial {
     /// The server's log during the test.
     pub log: Vec<LogLine>,
     pub path_use: PathUse,
+    /// What the sandbox refused last.
+    pub refusal: Option<SandboxRefusal>,
 }
 
 /// What a test has found out about the paths that a sandboxed server may write, and that a test must not change.
@@ -193,6 +196,7 @@ impl UpstreamsHandle {
             is_unauthorized,
             connected_within,
             log: log.lines(),
+            refusal: log.last_refusal().map(|refusal| with_remedy(name, &refusal)),
             path_use: PathUse::Irrelevant,
         }
     }

@@ -152,7 +152,7 @@ pub(super) async fn spawn(
             && running.refusals().hides(Path::new(value.expose_secret()))
         {
             dependencies.log.warn(&format!(
-                "the sandbox hides the path in the variable {name}; give it to --allow-read or --allow-write"
+                "the sandbox hides the path in the variable {name}; allow the server to read or write it"
             ));
         }
     }
