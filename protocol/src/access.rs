@@ -38,8 +38,8 @@ pub use client_fit::ClientFit;
 pub use client_summary::ClientSummary;
 pub use grants::{Consent, ConsentAnswer, ConsentRequest, Grant};
 pub use rules::{
-    AccessExplanation, AccessQuestion, AccessRule, InvalidApprover, InvalidCaller, NewAccessRule,
-    RuleApprover, RuleCaller, RuleEffect, RuleId, ToolAnnotation, ToolAnnotations,
+    AccessExplanation, AccessQuestion, AccessRule, CredentialDecision, InvalidApprover, InvalidCaller,
+    NewAccessRule, RuleApprover, RuleCaller, RuleEffect, RuleId, ToolAnnotation, ToolAnnotations,
 };
 pub use secret::{
     ClearText, SecretInfo, SecretName, SecretTemplate, SecretsKeyRotation, TemplateError, TemplatePart,

@@ -5,6 +5,7 @@
 
 mod conversation;
 mod warning;
+mod withdrawals;
 
 use serde::{Deserialize, Serialize};
 use utoipa::{IntoParams, ToSchema};
@@ -22,6 +23,7 @@ pub use conversation::{
     SayAccepted, SayRequest,
 };
 pub use warning::{Remedy, RemedyAction, Severity, Warning, WarningScope};
+pub use withdrawals::KeptWithdrawals;
 
 /// Default number of items per page.
 pub const PAGE_ITEMS_DEFAULT: u32 = 50;
@@ -507,6 +509,9 @@ pub struct Restored {
     /// Administrator keys of nodes that are not members of this cluster. These keys are valid until they are revoked.
     #[serde(default)]
     pub keys_of_other_nodes: Vec<String>,
+    /// What was withdrawn after the backup, and stays so. Absent before release 0.5.
+    #[serde(default)]
+    pub withdrawals: Option<KeptWithdrawals>,
 }
 
 /// A key that was renamed during a restore.

@@ -15,6 +15,7 @@
 pub mod builtin;
 pub mod calls;
 pub mod conversation;
+mod data_owners;
 pub mod documents;
 pub mod responder;
 pub mod router;

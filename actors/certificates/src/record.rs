@@ -2,6 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 use troupe_protocol::time::Timestamp;
+use troupe_store::life_cycle::{Audit, LifeCycle, PersonalData, Restore};
 use troupe_store::{ReplicatedTree, Store};
 
 /// The replicated trees of this family.
@@ -11,13 +12,15 @@ const SCHEMA: u16 = 1;
 /// The only record.
 pub(super) const KEY: &str = "port";
 
+const LIFE_CYCLE: LifeCycle = LifeCycle::new(Restore::Replace, PersonalData::None, Audit::None);
+
 /// Opens the tree of this family, for [`troupe::stored_trees`].
 pub fn open_trees(store: &Store) {
     tree(store);
 }
 
 pub(super) fn tree(store: &Store) -> ReplicatedTree<AcmeRecord> {
-    store.replicated(TREE, SCHEMA)
+    store.replicated(TREE, SCHEMA, LIFE_CYCLE)
 }
 
 /// Certificate, order and failures.

@@ -19,6 +19,7 @@ use troupe_protocol::error::{Code, Coded};
 use troupe_protocol::id::NodeId;
 use troupe_protocol::time::Timestamp;
 use troupe_runtime::Deadline;
+use troupe_store::life_cycle::{Audit, LifeCycle, PersonalData, Restore};
 use troupe_store::{RecordBatch, ReplicatedTree, Store, Versioned, WriteError};
 
 use crate::identity::{
@@ -34,6 +35,9 @@ const ADMIT_WITHIN: Duration = Duration::from_secs(8);
 const ADDRESSES_MAX: usize = 4;
 /// Invitations that may be open; more are refused.
 const INVITATIONS_MAX: usize = 1_000;
+
+/// A join string that was used must not work again.
+const LIFE_CYCLE: LifeCycle = LifeCycle::new(Restore::Keep, PersonalData::None, Audit::None);
 
 /// What the cluster keeps of an invitation.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -52,7 +56,7 @@ pub(super) struct Invitation {
 
 /// The invitations that may still be used, by the hash of their token.
 pub(super) fn invitations(store: &Store) -> ReplicatedTree<Invitation> {
-    store.replicated("invitations", 1)
+    store.replicated("invitations", 1, LIFE_CYCLE)
 }
 
 /// An invitation for one new node. The join string is returned only here.

@@ -14,6 +14,7 @@ use troupe_protocol::cluster::{Epoch, Member, MemberState, NodeLabels, Role};
 use troupe_protocol::error::{Code, Coded};
 use troupe_protocol::id::{ActorPath, NodeId};
 use troupe_runtime::{ChildSpec, Strategy, SupervisorSpec, System, boxed_future};
+use troupe_store::life_cycle::PersonalData;
 use troupe_store::{Store, StoreError, TypedTree};
 
 use crate::admission::Admission;
@@ -132,7 +133,7 @@ const ENTRY_KEY: &str = "entry";
 
 /// How this node came into its cluster, under [`ENTRY_KEY`].
 pub(super) fn entry(store: &Store) -> Result<TypedTree<Entry>, StoreError> {
-    store.tree(ENTRY_TREE, 1)
+    store.tree(ENTRY_TREE, 1, PersonalData::None)
 }
 
 /// Founds a cluster, joins one, or comes back to the one this node belongs to.

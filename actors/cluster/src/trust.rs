@@ -11,6 +11,7 @@ use std::time::Duration;
 use troupe_protocol::id::NodeId;
 use troupe_protocol::time::Timestamp;
 use troupe_runtime::Deadline;
+use troupe_store::life_cycle::PersonalData;
 use troupe_store::{RecordBatch, Store, StoreError, TypedTree};
 
 use crate::handle::ClusterHandle;
@@ -28,7 +29,7 @@ const CAUGHT_UP_WITHIN: Duration = Duration::from_secs(2);
 
 /// When this node last caught up with the majority.
 pub(super) fn tree(store: &Store) -> Result<TypedTree<Timestamp>, StoreError> {
-    store.tree(TREE, 1)
+    store.tree(TREE, 1, PersonalData::None)
 }
 
 /// Renews the trust of this node.

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 use troupe_protocol::access::{SecretName, SecretTemplate};
 use troupe_protocol::language_model::{ModelApi, ModelPrices};
+use troupe_store::life_cycle::{Audit, AuditedKind, LifeCycle, PersonalData, Restore};
 use troupe_store::{ReplicatedTree, Store};
 
 pub(super) const TREES: &[&str] = &[TREE, SETTINGS_TREE];
@@ -16,6 +17,33 @@ pub(super) const FIRST_KEY: &str = "model";
 /// The only record of its tree.
 pub(super) const SETTINGS_KEY: &str = "settings";
 
+const LIFE_CYCLE: LifeCycle = LifeCycle::new(
+    Restore::Replace,
+    PersonalData::None,
+    Audit::Changes(&[AuditedKind {
+        prefix: "",
+        fields: Some(""),
+        actions: [
+            "language_model.add",
+            "language_model.add",
+            "language_model.remove",
+        ],
+    }]),
+);
+const SETTINGS_LIFE_CYCLE: LifeCycle = LifeCycle::new(
+    Restore::Replace,
+    PersonalData::None,
+    Audit::Changes(&[AuditedKind {
+        prefix: "",
+        fields: Some(""),
+        actions: [
+            "language_model.change",
+            "language_model.change",
+            "language_model.change",
+        ],
+    }]),
+);
+
 /// Opens the trees of this family, for [`troupe::stored_trees`].
 pub fn open_trees(store: &Store) {
     tree(store);
@@ -23,11 +51,11 @@ pub fn open_trees(store: &Store) {
 }
 
 pub(super) fn tree(store: &Store) -> ReplicatedTree<LanguageModelRecord> {
-    store.replicated(TREE, SCHEMA)
+    store.replicated(TREE, SCHEMA, LIFE_CYCLE)
 }
 
 pub(super) fn settings_tree(store: &Store) -> ReplicatedTree<ModelSettings> {
-    store.replicated(SETTINGS_TREE, SCHEMA)
+    store.replicated(SETTINGS_TREE, SCHEMA, SETTINGS_LIFE_CYCLE)
 }
 
 /// The secret with the API key of the model under this key.

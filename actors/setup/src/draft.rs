@@ -8,6 +8,7 @@ use troupe_identity::access::DirectoryDraft;
 use troupe_language_model::ModelsDraft;
 use troupe_policy::Known;
 use troupe_protocol::access::SecretName;
+use troupe_protocol::cluster::ClusterFormat;
 use troupe_protocol::pattern::matches;
 use troupe_protocol::server::name::BUILTIN_SERVER;
 use troupe_protocol::server::{NewServer, ServerName};
@@ -161,6 +162,14 @@ impl Draft {
             let mut opens = rule.servers.clone();
             opens.retain(|pattern| !servers.iter().any(|server| matches(pattern, server)));
             faults.note("rules", name, self.directory.put_rule(name, rule, &opens, by));
+            if rule.names_client() {
+                let format = self.parts.registry.cluster_format();
+                faults.note(
+                    "rules",
+                    name,
+                    format.require(ClusterFormat::V5, "a rule that names a client"),
+                );
+            }
             faults.note("rules", name, same_name(name, rule.name.as_deref()));
         }
         for name in names_in(pruned, "users") {

@@ -49,6 +49,7 @@ use troupe_protocol::capacity::Capacity;
 use troupe_protocol::error::{Code, Coded};
 use troupe_protocol::setup::ManagedObject;
 use troupe_registry::{RegistryDraft, RegistryError, RegistryHandle, SecretSealer, VirtualServersHandle};
+use troupe_store::life_cycle::{Audit, LifeCycle, PersonalData, Restore};
 use troupe_store::replicated::staged_tree;
 use troupe_store::{ReplicatedTree, Store, StoreError, WriteError};
 
@@ -57,6 +58,11 @@ use files::Files;
 pub use findings::{Finding, Findings};
 pub use plan::Plan;
 pub use progress::{AppliedFolder, FolderProgress, WaitingServer};
+
+const SETUP_SOURCES_LIFE_CYCLE: LifeCycle =
+    LifeCycle::new(Restore::Replace, PersonalData::Retained, Audit::None);
+const SETUP_FOLDER_ERROR_LIFE_CYCLE: LifeCycle =
+    LifeCycle::new(Restore::Replace, PersonalData::Retained, Audit::None);
 
 /// The table and the name of an object.
 type Id = (String, String);
@@ -108,8 +114,8 @@ pub fn open_trees(store: &Store) -> (ReplicatedTree<SourceRecord>, ReplicatedTre
     FolderProgress::open(store);
     kinds::Expectations::open(store);
     (
-        store.replicated("setup_sources", 1),
-        store.replicated("setup_folder_error", 1),
+        store.replicated("setup_sources", 1, SETUP_SOURCES_LIFE_CYCLE),
+        store.replicated("setup_folder_error", 1, SETUP_FOLDER_ERROR_LIFE_CYCLE),
     )
 }
 

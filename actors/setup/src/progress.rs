@@ -8,6 +8,7 @@ use serde::{Deserialize, Serialize};
 use troupe_protocol::access::SecretName;
 use troupe_protocol::server::{ServerName, ServerPatch, Transport};
 use troupe_protocol::time::Timestamp;
+use troupe_store::life_cycle::{Audit, LifeCycle, PersonalData, Restore};
 use troupe_store::{ReplicatedTree, Store, StoreError, WriteError};
 
 use crate::{Id, SetupError, Setups, SourceRecord};
@@ -15,6 +16,8 @@ use crate::{Id, SetupError, Setups, SourceRecord};
 const APPLIED_KEY: &str = "applied";
 /// How the keys of servers begin in the tree of sources.
 const SERVERS_PREFIX: &str = "servers/";
+
+const LIFE_CYCLE: LifeCycle = LifeCycle::new(Restore::Replace, PersonalData::None, Audit::None);
 
 /// The files of `node.setup_folder` that were last applied.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -38,7 +41,7 @@ pub struct FolderProgress {
 impl FolderProgress {
     pub(super) fn open(store: &Store) -> Self {
         Self {
-            applied: store.replicated("setup_folder", 1),
+            applied: store.replicated("setup_folder", 1, LIFE_CYCLE),
             differs: Arc::default(),
         }
     }

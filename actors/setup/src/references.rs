@@ -142,7 +142,7 @@ impl Visitor<'_> {
             RuleCaller::User(name) => self.names(field, Target::User, Need::One, [name]),
             RuleCaller::Group(name) => self.names(field, Target::Group, Need::One, [name]),
             RuleCaller::Key(name) => self.names(field, Target::Key, need_of_key, [name]),
-            RuleCaller::Everyone | RuleCaller::Role(_) => {}
+            RuleCaller::Everyone | RuleCaller::Role(_) | RuleCaller::Client(_) => {}
         }
     }
 }

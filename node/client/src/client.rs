@@ -449,7 +449,8 @@ impl Client {
         let problem: Option<Problem> = serde_json::from_slice(bytes).ok();
         match problem {
             Some(_) if status == StatusCode::UNAUTHORIZED && self.key.is_none() => CliError::NoKey(format!(
-                "{}: no API key for {}; add --key KEY, or --data DIR with the data folder of the node",
+                "{}: no API key for {}; add --key KEY, or --data DIR with the data folder of the node. If its \
+                 admin.key is lost, stop the node and run `troupe key recover`",
                 Code::Unauthenticated,
                 self.base
             )),

@@ -58,7 +58,7 @@ pub use labels::{Label, ZoneChoice};
 pub use load::{Flags, environment, load, read_key_file, read_secret_file, settings_file};
 pub use media::{EmbeddingConfig, SpeechConfig, VisionConfig};
 pub use network::{Network, socket_address};
-pub use oauth::{OauthConfig, OwnServer, ProviderChoice};
+pub use oauth::{AutoSwitch, OauthConfig, ProviderChoice};
 pub use secrets::{SecretSourceConfig, VaultLoginMethod};
 pub use store::StoreConfig;
 pub use telemetry::{Ratio, TelemetryConfig};
@@ -216,6 +216,8 @@ pub struct EdgeConfig {
     pub registry_public: bool,
     /// Whether users may create API keys for themselves.
     pub user_keys: bool,
+    /// Whether users may connect clients that sign in with OAuth; `auto` follows `user_keys`.
+    pub user_clients: AutoSwitch,
     /// Additional `Host` names, besides the listening address and loopback names.
     pub hosts_allowed: Vec<String>,
     /// Additional web origins whose pages may call the node.
@@ -266,6 +268,7 @@ impl Default for EdgeConfig {
             open: false,
             registry_public: false,
             user_keys: true,
+            user_clients: AutoSwitch::Auto,
             hosts_allowed: Vec::new(),
             origins_allowed: Vec::new(),
             trusted_proxies: Vec::new(),

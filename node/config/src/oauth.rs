@@ -54,7 +54,7 @@ pub struct OauthConfig {
     /// How long the keys of a user with accounts work after the last sign-in or new token; 0: without end. In `[oauth]` only.
     pub sign_in_age_ms_max: Bounded<0, { 365 * 24 * HOUR_MS }>,
     /// Whether Troupe issues tokens to MCP clients. In `[oauth]` only.
-    pub own_server: OwnServer,
+    pub own_server: AutoSwitch,
     /// Patterns for the sites of clients that may get such tokens; none: all. In `[oauth]` only.
     pub clients_allowed: Vec<String>,
     /// Hosts without a public address whose metadata documents of clients are fetched. In `[oauth]` only.
@@ -63,11 +63,10 @@ pub struct OauthConfig {
     pub issuers: Vec<OauthConfig>,
 }
 
-/// Whether Troupe is an authorization server for its users.
+/// A switch that can follow other settings.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub enum OwnServer {
-    /// On, unless the settings name another authorization server.
+pub enum AutoSwitch {
     Auto,
     On,
     Off,
@@ -110,7 +109,7 @@ impl Default for OauthConfig {
             operators: Vec::new(),
             admins: Vec::new(),
             sign_in_age_ms_max: const { Bounded::new(0) },
-            own_server: OwnServer::Auto,
+            own_server: AutoSwitch::Auto,
             clients_allowed: Vec::new(),
             private_client_hosts: Vec::new(),
             issuers: Vec::new(),
@@ -128,9 +127,9 @@ impl OauthConfig {
     /// Whether Troupe is an authorization server for its users.
     pub fn has_own_server(&self) -> bool {
         match self.own_server {
-            OwnServer::Auto => self.issuer.as_str().is_empty() && self.issuers.is_empty(),
-            OwnServer::On => true,
-            OwnServer::Off => false,
+            AutoSwitch::Auto => self.issuer.as_str().is_empty() && self.issuers.is_empty(),
+            AutoSwitch::On => true,
+            AutoSwitch::Off => false,
         }
     }
 
@@ -230,7 +229,7 @@ impl OauthConfig {
                 );
             }
             let has_age = server.sign_in_age_max().is_some();
-            let is_about_clients = server.own_server != OwnServer::Auto
+            let is_about_clients = server.own_server != AutoSwitch::Auto
                 || !server.clients_allowed.is_empty()
                 || !server.private_client_hosts.is_empty();
             let is_about_resources = server.url.get().is_some() || server.one_resource;

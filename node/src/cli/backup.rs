@@ -16,6 +16,7 @@ use troupe_client::client::Client;
 use troupe_client::error::CliError;
 use troupe_client::output::{Output, counted};
 use troupe_config::read_secret_file;
+use troupe_protocol::api::KeptWithdrawals;
 use troupe_protocol::{
     access::SecretName,
     api::{BACKUP_KEY_HEADER, Restored},
@@ -59,6 +60,10 @@ pub struct RestoreArgs {
     /// documents and home folders of the cluster.
     #[arg(long)]
     replace_everything: bool,
+    /// Also bring back the keys that were revoked or rotated after the backup, and the users who were deactivated. Erased
+    /// users never return.
+    #[arg(long)]
+    undo_withdrawals: bool,
     /// File with the passphrase of the backup (`troupe backup --passphrase-file`). The passphrase of the
     /// original cluster's vault (vault.passphrase_file) works too. A cluster needs neither for its own backups.
     #[arg(long, value_name = "FILE", conflicts_with = "key_file")]
@@ -233,7 +238,10 @@ pub async fn restore(client: &Client, args: RestoreArgs, output: Output) -> Resu
     refuse_missing(&args.file)?;
     let key = read_key(args.passphrase_file.as_deref(), args.key_file.as_deref())?;
     let headers = key_header(key.as_ref())?;
-    let query = [("confirm", "replace-everything".to_owned())];
+    let mut query = vec![("confirm", "replace-everything".to_owned())];
+    if args.undo_withdrawals {
+        query.push(("undo_withdrawals", "true".to_owned()));
+    }
     let has_passphrase = header_of(&args.file).map(|header| header.vault_key.is_some());
     let restored = client
         .upload_with(&["cluster", "restore"], &query, headers, &args.file)
@@ -268,6 +276,32 @@ fn key_option(has_passphrase: bool) -> &'static str {
     }
 }
 
+fn withdrawals_in_words(kept: &KeptWithdrawals) -> String {
+    let line = |what: &str, names: &[String]| {
+        if names.is_empty() {
+            String::new()
+        } else {
+            format!("\n{what}: {}", names.join(", "))
+        }
+    };
+    let mut text = line("these keys stay revoked", &kept.revoked_keys);
+    text += &line("these keys keep their new secrets", &kept.rotated_keys);
+    text += &line("these users stay deactivated", &kept.deactivated_users);
+    if !text.is_empty() {
+        text += "\nto bring them back as they were, run the command again with --undo-withdrawals";
+    }
+    text += &line("these users were erased again", &kept.erased_users);
+    text += &line(
+        "these nodes erase their data of them when they can",
+        &kept.unfinished_nodes,
+    );
+    if !kept.are_complete {
+        text += "\nwarning: this cluster does not know all that happened after the backup. Repeat the revocations, \
+                 deactivations and erasures since then";
+    }
+    text
+}
+
 fn in_words(file: &Path, restored: &Restored, key_option: &str) -> String {
     let mut text = format!(
         "{}: {} restored, {} removed, {} unchanged",
@@ -276,6 +310,9 @@ fn in_words(file: &Path, restored: &Restored, key_option: &str) -> String {
         restored.removed,
         restored.unchanged
     );
+    if let Some(withdrawals) = &restored.withdrawals {
+        text.push_str(&withdrawals_in_words(withdrawals));
+    }
     if !restored.homes.is_empty() {
         let servers = restored.homes.join(", ");
         let _ = write!(

@@ -50,6 +50,8 @@ const MOVED_MODULES: &[(&str, &str)] = &[
     ("troupe_edge::everywhere::closing", "troupe_edge::state::closing"),
     ("troupe_edge::everywhere", "troupe_edge_api::everywhere"),
     ("troupe_edge::listener", "troupe_edge::port::listener"),
+    ("troupe_edge_api::everywhere::history", "troupe_removal::handover"),
+    ("troupe_edge_api::rest::personal_data", "troupe_removal::erasure"),
     ("troupe_edge::live", "troupe_edge_api::live"),
     ("troupe_edge::openai", "troupe_edge_openai"),
     ("troupe_edge::peer::server", "troupe_edge::port::peers"),

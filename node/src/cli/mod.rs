@@ -11,6 +11,7 @@ mod backup;
 mod demo;
 mod doctor;
 pub(crate) mod help;
+mod key_recover;
 mod log_filter;
 mod log_format;
 mod log_layer;
@@ -291,6 +292,7 @@ pub fn run() -> ExitCode {
         Some(Command::Node(node::NodeCommand::Recover(args))) => {
             in_runtime(node_recover::run(&cli.target, args, output))
         }
+        Some(Command::Key(key::KeyCommand::Recover)) => in_runtime(key_recover::run(&cli.target, output)),
         Some(Command::Connect(args)) => in_runtime(connect::run(&cli.target, args)),
         Some(Command::Client(command)) => in_runtime(client_config::run(&cli.target, command, output)),
         Some(Command::Service(command)) => in_runtime(service::run(&cli.target, command, output)),

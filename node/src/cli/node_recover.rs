@@ -23,14 +23,7 @@ pub async fn run(target: &Target, args: RecoverArgs, output: Output) -> Result<E
     let failed = |error: &dyn std::fmt::Display| {
         CliError::Failed(format!("cannot recover the node in {}: {error}", data.display()))
     };
-    let record = NodeRecord::read(&data).map_err(|error| failed(&error))?;
-    let record = record.ok_or_else(|| {
-        CliError::Usage(format!(
-            "{} is not the data folder of a node; choose the data folder with --data DIR",
-            data.display()
-        ))
-    })?;
-    let store = open(&data)?;
+    let (record, store) = open_stopped(&data)?;
     let recovery = Recovery::begin(record.id, &store).await;
     let recovery = recovery.map_err(|error| failed(&error))?;
     let lost: Vec<NodeName> = recovery.others().map(|member| member.name.clone()).collect();
@@ -71,12 +64,20 @@ pub async fn run(target: &Target, args: RecoverArgs, output: Output) -> Result<E
     Ok(ExitCode::SUCCESS)
 }
 
-fn open(data: &Path) -> Result<Store, CliError> {
-    Store::open(data).map_err(|error| match error {
+pub(super) fn open_stopped(data: &Path) -> Result<(NodeRecord, Store), CliError> {
+    let record = NodeRecord::read(data).map_err(|error| CliError::Failed(error.to_string()))?;
+    let record = record.ok_or_else(|| {
+        CliError::Usage(format!(
+            "{} is not the data folder of a node; choose the data folder with --data DIR",
+            data.display()
+        ))
+    })?;
+    let store = Store::open(data).map_err(|error| match error {
         StoreError::InUse { .. } => CliError::Usage(format!(
             "a node is running with the data folder {}; stop the node first",
             data.display()
         )),
         error => CliError::Failed(error.to_string()),
-    })
+    })?;
+    Ok((record, store))
 }

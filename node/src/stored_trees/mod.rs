@@ -12,6 +12,7 @@ use troupe_monitoring::{events, history};
 use troupe_policy::{approvals, audit, erasure, guards, kept};
 use troupe_protocol::id::NodeId;
 use troupe_secrets::vault;
+use troupe_store::life_cycle::PersonalData;
 use troupe_store::{Store, StoreError};
 
 /// The node's port for other nodes, under `address`.
@@ -26,8 +27,8 @@ pub const NODE_SCHEMA: u16 = 1;
 /// # Errors
 /// When the engine cannot open one.
 pub fn open(store: &Store) -> Result<(), StoreError> {
-    store.tree::<SocketAddr>(NODE_PORT_TREE, NODE_SCHEMA)?;
-    store.tree::<NodeId>(NODE_ID_TREE, NODE_SCHEMA)?;
+    store.tree::<SocketAddr>(NODE_PORT_TREE, NODE_SCHEMA, PersonalData::None)?;
+    store.tree::<NodeId>(NODE_ID_TREE, NODE_SCHEMA, PersonalData::None)?;
     access::open_trees(store)?;
     troupe_certificates::open_trees(store);
     approvals::open_trees(store);

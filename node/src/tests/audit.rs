@@ -1,5 +1,7 @@
 //! The audit log: whose actions it finds, and how they ended.
 
+use troupe_store::life_cycle::LifeCycle;
+
 use super::*;
 
 async fn events(bed: &Bed, query: &str) -> Vec<Value> {
@@ -60,7 +62,11 @@ async fn altered_and_missing_records_are_found() {
     assert_eq!(fault(&format!("?contains={digest}")).await, Value::Null);
     assert!(fault("?contains=00").await.to_string().contains("no record has"));
 
-    let records = bed.node.state.store.replicated::<Value>("audit_chain", 1);
+    let records = bed
+        .node
+        .state
+        .store
+        .replicated::<Value>("audit_chain", 1, LifeCycle::TEST);
     let mut record = records.get(key).unwrap().unwrap();
     record["entries"][0]["subject"] = json!("eve (user)");
     records.put(key, &record).await.unwrap();

@@ -1,6 +1,6 @@
 //! How clients find Troupe's authorization server, and the headers that carry credentials.
 
-use troupe_config::OwnServer;
+use troupe_config::AutoSwitch;
 
 use super::*;
 
@@ -48,7 +48,7 @@ async fn only_mcp_addresses_lead_clients_without_a_key_to_the_sign_in() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_node_without_the_server_takes_keys_from_either_header() {
-    let bed = Bed::with(|config| config.oauth.own_server = OwnServer::Off).await;
+    let bed = Bed::with(|config| config.oauth.own_server = AutoSwitch::Off).await;
     assert_eq!(get(&bed, SERVER_METADATA, &[]).await.status, 404);
     let key = ("x-api-key", bed.key.as_str());
     assert_eq!(

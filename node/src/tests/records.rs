@@ -4,6 +4,7 @@ use std::path::Path;
 
 use troupe_protocol::record::TreeScope;
 use troupe_store::Store;
+use troupe_store::life_cycle::{LifeCycle, PersonalData};
 
 use super::*;
 use crate::stored_trees;
@@ -24,17 +25,19 @@ async fn write_later_records(data: &Path) -> Vec<&'static str> {
         let record = json!({ "from": "next year" });
         match scope {
             TreeScope::Replicated => {
-                let tree = store.replicated::<Value>(tree, LATER_SCHEMA);
+                let tree = store.replicated::<Value>(tree, LATER_SCHEMA, LifeCycle::TEST);
                 tree.put(KEY, &record).await.unwrap();
             }
             TreeScope::Local => {
-                let tree = store.tree::<Value>(tree, LATER_SCHEMA).unwrap();
+                let tree = store
+                    .tree::<Value>(tree, LATER_SCHEMA, PersonalData::None)
+                    .unwrap();
                 tree.put(KEY, &record).await.unwrap();
             }
         }
         written.push(tree);
     }
-    let virtual_servers = store.replicated::<Value>("virtual_servers", 1);
+    let virtual_servers = store.replicated::<Value>("virtual_servers", 1, LifeCycle::TEST);
     let definition = |kind: &str| {
         json!({
             "name": kind, "updated_at": "2026-12-21T00:00:00Z", "updated_by": "admin",

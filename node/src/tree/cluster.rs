@@ -18,6 +18,7 @@ use troupe_protocol::{
 };
 use troupe_runtime::{ActorPath, Deadline, System};
 use troupe_store::Store;
+use troupe_store::life_cycle::PersonalData;
 
 use super::{StartError, settings};
 use crate::stored_trees::{NODE_ID_TREE, NODE_SCHEMA};
@@ -129,7 +130,7 @@ fn parse_join(join: &SecretString) -> Result<JoinString, StartError> {
 
 /// The ID of a node whose data folder is older than clusters.
 fn former_id(store: &Store) -> Result<Option<NodeId>, StartError> {
-    let tree = store.tree::<NodeId>(NODE_ID_TREE, NODE_SCHEMA)?;
+    let tree = store.tree::<NodeId>(NODE_ID_TREE, NODE_SCHEMA, PersonalData::None)?;
     Ok(tree.strict().get("node_id")?)
 }
 

@@ -9,6 +9,7 @@ use std::{
 use tokio::net::TcpSocket;
 use troupe_cluster::link::NodePort;
 use troupe_config::{CLUSTER_LISTEN_DEFAULT, ClusterConfig, Config};
+use troupe_store::life_cycle::PersonalData;
 use troupe_store::{Store, TypedTree};
 
 use super::StartError;
@@ -48,7 +49,7 @@ pub fn listen(config: &mut Config) -> Result<Arc<StdListener>, StartError> {
 /// Binds the port for other nodes. Without a setting, a node keeps its last port, because the other nodes look for it there; a
 /// new node takes the default port, or any free port.
 pub async fn node_port(config: &ClusterConfig, store: &Store) -> Result<NodePort, StartError> {
-    let kept = store.tree::<SocketAddr>(NODE_PORT_TREE, NODE_SCHEMA)?;
+    let kept = store.tree::<SocketAddr>(NODE_PORT_TREE, NODE_SCHEMA, PersonalData::None)?;
     let wished = kept.get(KEPT_KEY)?.unwrap_or(CLUSTER_LISTEN_DEFAULT);
     let port = match config.listen.chosen() {
         Some(address) => bind(address).await?,

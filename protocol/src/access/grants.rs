@@ -17,6 +17,18 @@ pub struct Grant {
     pub address: String,
 }
 
+impl Grant {
+    /// The server at whose own address the tokens work.
+    pub fn server(&self) -> Option<&str> {
+        self.address.strip_prefix("/mcp/servers/")
+    }
+
+    /// The virtual server at whose address the tokens work.
+    pub fn virtual_server(&self) -> Option<&str> {
+        self.address.strip_prefix("/mcp/virtual/")
+    }
+}
+
 /// A client's authorization request, with the person's decision.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[cfg_attr(test, derive(ts_rs::TS), ts(export))]
@@ -27,6 +39,12 @@ pub struct ConsentRequest {
     /// Whether the person approves. Default: false.
     #[serde(default)]
     pub is_approved: bool,
+    /// Permit only tools that their servers mark as read-only. Default: false.
+    #[serde(default)]
+    pub read_only: bool,
+    /// Permit only these servers. Default: all, also later ones.
+    #[serde(default)]
+    pub servers: Vec<String>,
 }
 
 /// Result of a person's decision.
@@ -51,6 +69,9 @@ pub struct Consent {
     pub is_local: bool,
     /// URL of the MCP address that the client asks for.
     pub address: String,
+    /// Servers that the client would reach today. The server `troupe` reads the person's documents.
+    #[serde(default)]
+    pub servers: Vec<String>,
     /// Why this person cannot approve the request.
     #[cfg_attr(test, ts(optional))]
     #[serde(default, skip_serializing_if = "Option::is_none")]

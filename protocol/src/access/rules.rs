@@ -46,7 +46,7 @@ pub enum RuleEffect {
     Ask,
 }
 
-/// Callers to which a rule applies: `everyone`, `user:NAME`, `group:NAME`, `key:NAME` or `role:ROLE`.
+/// Callers to which a rule applies: `everyone`, `user:NAME`, `group:NAME`, `key:NAME`, `role:ROLE` or `client:SITE`.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum RuleCaller {
     /// Every caller.
@@ -59,11 +59,15 @@ pub enum RuleCaller {
     Key(String),
     /// Callers with exactly this role.
     Role(Role),
+    /// The connected clients of a site, such as `chatgpt.com`; `*` stands for any characters.
+    Client(String),
 }
 
 /// The text is not a valid caller.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-#[error("invalid caller {0:?}; use `everyone`, `user:NAME`, `group:NAME`, `key:NAME` or `role:ROLE`")]
+#[error(
+    "invalid caller {0:?}; use `everyone`, `user:NAME`, `group:NAME`, `key:NAME` or `role:ROLE`, or in a rule `client:HOST`"
+)]
 pub struct InvalidCaller(String);
 
 impl fmt::Display for RuleCaller {
@@ -74,6 +78,7 @@ impl fmt::Display for RuleCaller {
             Self::Group(name) => write!(f, "group:{name}"),
             Self::Key(name) => write!(f, "key:{name}"),
             Self::Role(role) => write!(f, "role:{role}"),
+            Self::Client(site) => write!(f, "client:{site}"),
         }
     }
 }
@@ -95,6 +100,7 @@ impl FromStr for RuleCaller {
             "group" => Ok(Self::Group(name.to_owned())),
             "key" => Ok(Self::Key(name.to_owned())),
             "role" => name.parse().map(Self::Role).map_err(|_| invalid()),
+            "client" if !name.contains(['/', ' ']) => Ok(Self::Client(name.to_lowercase())),
             _ => Err(invalid()),
         }
     }
@@ -133,10 +139,10 @@ impl FromStr for RuleApprover {
     fn from_str(text: &str) -> Result<Self, InvalidApprover> {
         match text {
             "caller" => Ok(Self::Caller),
-            other => other
-                .parse()
-                .map(Self::Other)
-                .map_err(|_| InvalidApprover(text.chars().take(80).collect())),
+            other => match other.parse() {
+                Ok(RuleCaller::Client(_)) | Err(_) => Err(InvalidApprover(text.chars().take(80).collect())),
+                Ok(named) => Ok(Self::Other(named)),
+            },
         }
     }
 }
@@ -276,8 +282,8 @@ pub struct NewAccessRule {
     pub name: Option<String>,
     /// Effect: allow, deny, or require approval.
     pub effect: RuleEffect,
-    /// Callers to which the rule applies: `everyone`, `user:NAME`, `group:NAME`, `key:NAME` or `role:ROLE`. One match
-    /// is enough.
+    /// Callers to which the rule applies: `everyone`, `user:NAME`, `group:NAME`, `key:NAME`, `role:ROLE` or
+    /// `client:SITE`. One match is enough.
     pub callers: Vec<RuleCaller>,
     /// Names of servers or virtual servers; `*` stands for any characters.
     pub servers: Vec<String>,
@@ -318,6 +324,13 @@ impl NewAccessRule {
     /// Whether the rule closes this server to callers whom no allow rule covers.
     pub fn closes(&self, server: &str) -> bool {
         self.effect == RuleEffect::Allow && crate::pattern::matches_any(&self.servers, server)
+    }
+
+    /// Whether the rule names a client, which nodes before 0.5 cannot read.
+    pub fn names_client(&self) -> bool {
+        self.callers
+            .iter()
+            .any(|caller| matches!(caller, RuleCaller::Client(_)))
     }
 
     /// A rule for whole servers.
@@ -440,6 +453,22 @@ pub struct AccessExplanation {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[cfg_attr(test, ts(as = "Option<Vec<AccessRule>>", optional))]
     pub closed_by: Vec<AccessRule>,
+    /// For a user: the keys, clients and accounts that get another decision.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[cfg_attr(test, ts(as = "Option<Vec<CredentialDecision>>", optional))]
+    pub differing: Vec<CredentialDecision>,
+}
+
+/// The decision for one key, connected client or account of a user.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
+pub struct CredentialDecision {
+    /// Name of the key, or `oauth:` and the name of the account.
+    pub name: String,
+    /// Whether the call is allowed.
+    pub allowed: bool,
+    /// Reason for the decision.
+    pub reason: String,
 }
 
 #[cfg(test)]

@@ -150,7 +150,7 @@ impl UserId {
 }
 
 /// What the erasure of a user has removed.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct ErasedUser {
     /// Replaces the user's names in audit entries and call records.
     pub pseudonym: String,
@@ -161,6 +161,9 @@ pub struct ErasedUser {
     /// Collections that other people use, and that the user owned or added documents to. They stay with these documents.
     #[serde(default)]
     pub kept_collections: Vec<String>,
+    /// Access rules that named the user, as they are now. None permits more than before.
+    #[serde(default)]
+    pub changed_rules: Vec<String>,
     /// Number of accounts at servers.
     pub accounts: usize,
     /// Number of long calls and other kept results.

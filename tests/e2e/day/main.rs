@@ -11,6 +11,7 @@
 //! - [`failover`]: a node dies, with servers as their READMEs add them
 //! - [`faults`]: real faults, their warnings and their remedies
 //! - [`import`]: a client's configuration is imported into the sandbox
+//! - [`sign_in`]: agents sign in and renew their tokens without the internet
 
 mod agent;
 mod day;
@@ -19,6 +20,7 @@ mod faults;
 mod import;
 mod jobs;
 mod servers;
+mod sign_in;
 
 use troupe_tests::network::isolated;
 

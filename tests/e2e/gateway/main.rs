@@ -38,3 +38,4 @@ mod suspended;
 mod tasks;
 mod upstream_faults;
 mod virtual_servers;
+mod withdrawals;

@@ -15,6 +15,8 @@ use troupe_tests::server::ServerProcess;
 use troupe_tests::wait::eventually;
 use troupe_tests::{NodeOptions, parts};
 
+use crate::grants::{CHALLENGE, VERIFIER, parameter};
+
 const SESSION_COOKIE: &str = "troupe_session";
 const PAGES_MAX: usize = 12;
 
@@ -25,7 +27,7 @@ pub(super) struct Company {
 }
 
 impl Company {
-    async fn start(options: NodeOptions) -> Option<Self> {
+    pub async fn start(options: NodeOptions) -> Option<Self> {
         let (authorization, address) = (free_address(), free_address());
         let (issuer, origin) = (format!("http://{authorization}"), format!("http://{address}"));
         let mut line = parts::authorization(authorization.port())?;
@@ -47,17 +49,52 @@ impl Company {
         })
     }
 
-    async fn set_claims(&self, person: &str, claims: Value) {
+    pub async fn set_claims(&self, person: &str, claims: Value) {
         let answer = self.provider.put(&format!("/accounts/{person}"), &claims).await;
         assert_eq!(answer.status, 204, "{}", answer.text);
     }
 
-    /// Follows redirects and submits the provider's forms in a new browser. Returns the session's cookie, if there is one.
+    /// Returns the session's cookie, if there is one.
     pub async fn sign_in(&self, person: &str) -> Option<String> {
+        let start = self.node.url("/api/v1/login/account").parse().unwrap();
+        let (_, mut cookies) = Self::browse(start, person).await;
+        cookies.remove(SESSION_COOKIE)
+    }
+
+    /// The token that an MCP client gets from the provider.
+    pub async fn access_token(&self, person: &str) -> String {
+        let back = format!("{}/back", self.provider.base);
+        let metadata = json!({ "redirect_uris": [back], "token_endpoint_auth_method": "none" });
+        let client = self.provider.post("/reg", &metadata).await.ok();
+        let common = format!(
+            "client_id={}&redirect_uri={back}&resource={}",
+            client["client_id"].as_str().unwrap(),
+            self.node.url("/mcp")
+        );
+        let start = format!(
+            "{}/auth?{common}&response_type=code&scope=mcp&code_challenge_method=S256&code_challenge={CHALLENGE}",
+            self.provider.base
+        );
+        let (end, _) = Self::browse(start.parse().unwrap(), person).await;
+        let code = parameter(&end, "code").unwrap_or_else(|| panic!("no code in {end}"));
+        let request = self
+            .provider
+            .request(Method::POST, "/token")
+            .header(CONTENT_TYPE, "application/x-www-form-urlencoded")
+            .body(format!(
+                "{common}&grant_type=authorization_code&code={code}&code_verifier={VERIFIER}"
+            ));
+        Answer::of(request).await.ok()["access_token"]
+            .as_str()
+            .unwrap()
+            .to_owned()
+    }
+
+    /// Follows redirects and submits the provider's forms in a new browser. Returns the last address and the cookies.
+    async fn browse(mut url: Url, person: &str) -> (Url, BTreeMap<String, String>) {
         let browser = Client::builder().redirect(redirect::Policy::none()).no_proxy();
         let browser = browser.build().unwrap();
         let mut cookies: BTreeMap<String, String> = BTreeMap::new();
-        let mut url: Url = self.node.url("/api/v1/login/account").parse().unwrap();
         let mut request = browser.get(url.clone());
         for _ in 0..PAGES_MAX {
             let sent: Vec<&str> = cookies.values().map(String::as_str).collect();
@@ -76,7 +113,7 @@ impl Company {
                 url = url.join(next.to_str().unwrap()).unwrap();
                 request = browser.get(url.clone());
             } else {
-                return cookies.remove(SESSION_COOKIE);
+                return (url, cookies);
             }
         }
         panic!("the sign-in has not ended after {PAGES_MAX} pages, at {url}");
@@ -88,7 +125,7 @@ impl Company {
     }
 
     /// A key that a person creates in the web UI.
-    async fn key(&self, cookie: &str, owner: Option<&str>, role: &str) -> Api {
+    pub async fn key(&self, cookie: &str, owner: Option<&str>, role: &str) -> Api {
         let request = self.node.api.with_key(None).request(Method::POST, "/api/v1/keys");
         let request = request.header(COOKIE, cookie).header(ORIGIN, &self.node.api.base);
         let new = json!({ "name": owner.unwrap_or("script"), "role": role, "user": owner });

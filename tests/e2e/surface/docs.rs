@@ -207,7 +207,7 @@ fn texts_use_standard_terms() {
         "actors/monitoring",
         "actors/servers",
         "actors/setup",
-        "actors/storage/backup",
+        "actors/maintenance/backup",
         "actors/telemetry/src",
         "node/client",
         "node/config/src",

@@ -172,6 +172,20 @@ impl ClientMetadata {
         })
     }
 
+    /// What a program on the person's computer could have registered, for a client whose document is out of reach. `None` unless the
+    /// browser returns to a loopback address.
+    pub(crate) fn of_local_program(name: &str, redirect_uri: &str) -> Option<Self> {
+        let url = redirect_url(redirect_uri).ok()?;
+        (url.is_special() && is_on_this_machine(&url)).then(|| Self {
+            client_name: shown_name(name),
+            redirect_uris: vec![redirect_uri.to_owned()],
+            token_endpoint_auth_method: AuthMethod::None,
+            token_endpoint_auth_methods_supported: Vec::new(),
+            jwks: None,
+            jwks_uri: None,
+        })
+    }
+
     /// The name that the client claims. It is never empty.
     pub fn name(&self) -> &str {
         &self.client_name
@@ -182,7 +196,7 @@ impl ClientMetadata {
         self.allows(AuthMethod::ClientSecretBasic) || self.allows(AuthMethod::ClientSecretPost)
     }
 
-    pub(crate) fn allows(&self, method: AuthMethod) -> bool {
+    pub fn allows(&self, method: AuthMethod) -> bool {
         self.token_endpoint_auth_method == method
             || self.token_endpoint_auth_methods_supported.contains(&method)
     }

@@ -5,6 +5,7 @@ use std::collections::HashMap;
 use parking_lot::Mutex;
 use troupe_protocol::limits::Limit;
 use troupe_protocol::time::Timestamp;
+use troupe_store::life_cycle::{Audit, AuditedKind, LifeCycle, PersonalData, Restore};
 use troupe_store::{ReplicatedTree, Store, StoreError, TreeChange, TreeFeed};
 
 use crate::clock::now_ms;
@@ -15,6 +16,18 @@ const LIMITS_TREE: &str = "limits";
 const LOANS_TREE: &str = "limit_loans";
 pub(super) const TREES: &[&str] = &[LIMITS_TREE, LOANS_TREE];
 const SCHEMA_VERSION: u16 = 1;
+
+const LIMITS_LIFE_CYCLE: LifeCycle = LifeCycle::new(
+    Restore::Replace,
+    PersonalData::OfUserName("/definition/user"),
+    Audit::Changes(&[AuditedKind {
+        prefix: "",
+        fields: Some("/definition"),
+        actions: ["limit.set", "limit.set", "limit.remove"],
+    }]),
+);
+/// A restore must not forget the latest calls.
+const LOANS_LIFE_CYCLE: LifeCycle = LifeCycle::new(Restore::Keep, PersonalData::Retained, Audit::None);
 
 #[derive(Clone)]
 pub(super) struct LimitTrees {
@@ -27,8 +40,8 @@ impl LimitTrees {
     pub fn open(store: &Store) -> Self {
         Self {
             store: store.clone(),
-            limits: store.replicated(LIMITS_TREE, SCHEMA_VERSION),
-            loans: store.replicated(LOANS_TREE, SCHEMA_VERSION),
+            limits: store.replicated(LIMITS_TREE, SCHEMA_VERSION, LIMITS_LIFE_CYCLE),
+            loans: store.replicated(LOANS_TREE, SCHEMA_VERSION, LOANS_LIFE_CYCLE),
         }
     }
 

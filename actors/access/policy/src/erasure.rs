@@ -9,14 +9,19 @@ use serde::{Deserialize, Serialize};
 use troupe_protocol::access::{KeyId, UserId};
 use troupe_protocol::id::NodeId;
 use troupe_protocol::time::Timestamp;
+use troupe_store::life_cycle::{Audit, LifeCycle, PersonalData, Restore};
 use troupe_store::{ReplicatedTree, Store, StoreError};
 
 /// The name of the tree.
 pub const TREE: &str = "erasures";
+const PSEUDONYM_PREFIX: &str = "erased-";
+
+/// The nodes of this cluster are still at work on them.
+const LIFE_CYCLE: LifeCycle = LifeCycle::new(Restore::Keep, PersonalData::ErasedByOwner, Audit::None);
 
 /// Opens the tree, also for the list of all trees.
 pub fn open_trees(store: &Store) -> ReplicatedTree<Erasure> {
-    store.replicated(TREE, 1)
+    store.replicated(TREE, 1, LIFE_CYCLE)
 }
 
 /// Whether a node has yet to do its part of an erasure.
@@ -31,6 +36,11 @@ pub fn waits_for(store: &Store, node: NodeId) -> Result<bool, StoreError> {
         }
     }
     Ok(false)
+}
+
+/// The reverse of [`Erasure::pseudonym`].
+pub(crate) fn user_of_pseudonym(name: &str) -> Option<UserId> {
+    name.strip_prefix(PSEUDONYM_PREFIX)?.parse().ok()
 }
 
 /// Whose data is erased, and which nodes have done so.
@@ -86,7 +96,7 @@ impl Erasure {
 
     /// What replaces the names.
     pub fn pseudonym(&self) -> String {
-        format!("erased-{}", self.user)
+        format!("{PSEUDONYM_PREFIX}{}", self.user)
     }
 
     /// The user, and those that were linked to it.

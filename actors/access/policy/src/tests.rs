@@ -94,6 +94,9 @@ fn team(rules: Vec<AccessRule>) -> Team {
             scope: KeyScope::default(),
             expires_at: None,
             is_self_made: false,
+            sees_claims: false,
+            grant: None,
+            consent: None,
         }],
         ..PolicyRecords::default()
     };

@@ -2,10 +2,12 @@
 
 use std::path::PathBuf;
 
+use troupe_protocol::document::DocumentId;
 use troupe_protocol::error::Problem;
 use troupe_runtime::Deadline;
 use troupe_store::BlobId;
 use troupe_store::replicated::RecordChange;
+use troupe_store::{Store, StoreError};
 
 use super::error::DocumentError;
 use super::handle::DocumentsHandle;
@@ -68,4 +70,16 @@ impl DocumentsHandle {
     pub async fn replicate_file(&self, id: &BlobId) -> Result<(), DocumentError> {
         self.shared.tools.files.replicate(id).await
     }
+}
+
+/// The documents that these identities have given, including attachments and the files of chats, which no list has.
+///
+/// # Errors
+/// When the store cannot read.
+pub fn given_by(store: &Store, identities: &[String]) -> Result<Vec<DocumentId>, StoreError> {
+    let records = store.records_with(DOCUMENTS_TREE, "/giver/identity", identities)?;
+    Ok(records
+        .iter()
+        .filter_map(|record| record.key.parse().ok())
+        .collect())
 }

@@ -15,6 +15,7 @@ use troupe_blobs::{BlobError, BlobService, id_of};
 use troupe_cluster::{ClusterError, ClusterHandle};
 use troupe_protocol::id::NodeId;
 use troupe_runtime::Deadline;
+use troupe_store::life_cycle::PersonalData;
 use troupe_store::{BlobId, Store, StoreError, TypedTree};
 
 use super::error::DocumentError;
@@ -35,7 +36,7 @@ pub struct Files {
 }
 
 pub(super) fn open_former_tree(store: &Store) -> Result<TypedTree<()>, StoreError> {
-    store.tree(FORMER_TREE, SCHEMA_VERSION)
+    store.tree(FORMER_TREE, SCHEMA_VERSION, PersonalData::None)
 }
 
 /// Empties the list of an earlier release, whose digests must not outlive their documents.

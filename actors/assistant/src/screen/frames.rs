@@ -10,6 +10,7 @@ use troupe_blobs::{BlobError, BlobOwner, BlobService, id_of};
 use troupe_protocol::id::NodeId;
 use troupe_protocol::screen::ScreenFrame;
 use troupe_runtime::Deadline;
+use troupe_store::life_cycle::PersonalData;
 use troupe_store::{BlobId, Store, StoreError, TypedTree};
 
 use super::observation::Picture;
@@ -27,7 +28,7 @@ pub struct Frames {
 }
 
 pub fn open_tree(store: &Store) -> Result<TypedTree<BlobId>, StoreError> {
-    store.tree(FRAMES_TREE, SCHEMA_VERSION)
+    store.tree(FRAMES_TREE, SCHEMA_VERSION, PersonalData::ErasedByOwner)
 }
 
 impl BlobOwner for Frames {

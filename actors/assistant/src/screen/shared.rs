@@ -10,6 +10,7 @@ use troupe_protocol::access::Principal;
 use troupe_protocol::id::NodeId;
 use troupe_protocol::screen::{ScreenContext, ScreenSwitch};
 use troupe_protocol::time::Timestamp;
+use troupe_store::life_cycle::{Audit, LifeCycle, PersonalData, Restore};
 use troupe_store::{ReplicatedTree, Store, StoreError, WriteError};
 
 use super::source::{Look, Sighting, Source, SourceError};
@@ -20,6 +21,10 @@ const SCREENS_TREE: &str = "glazyr.screens";
 const SWITCH_TREE: &str = "glazyr.switch";
 const SCHEMA_VERSION: u16 = 1;
 const SWITCH: &str = "switch";
+
+const SCREENS_LIFE_CYCLE: LifeCycle =
+    LifeCycle::new(Restore::Replace, PersonalData::ErasedByOwner, Audit::None);
+const SWITCH_LIFE_CYCLE: LifeCycle = LifeCycle::new(Restore::Replace, PersonalData::None, Audit::None);
 
 /// A screen of which a principal sent a picture.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
@@ -42,9 +47,11 @@ impl SharedScreens {
     /// Those of this store; after so long they are forgotten.
     pub fn new(store: &Store, age_max: Duration) -> Self {
         Self {
-            screens: store.replicated(SCREENS_TREE, SCHEMA_VERSION),
+            screens: store.replicated(SCREENS_TREE, SCHEMA_VERSION, SCREENS_LIFE_CYCLE),
             // Screens that were switched off must not count as on.
-            switch: store.replicated(SWITCH_TREE, SCHEMA_VERSION).strict(),
+            switch: store
+                .replicated(SWITCH_TREE, SCHEMA_VERSION, SWITCH_LIFE_CYCLE)
+                .strict(),
             age_max,
         }
     }

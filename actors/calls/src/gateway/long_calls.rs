@@ -136,9 +136,34 @@ impl Gateway {
             Err(error) if error.code() == Code::LongCallNotFound => return Ok(None),
             found => found?,
         };
+        // The token of a client may be for this address alone.
+        if self.parts.upstreams.gate().is_grant(&request.client.principal)
+            && !self.leads_to(&request.endpoint, &call.server)
+        {
+            return Ok(None);
+        }
         match is_tool_call {
             true => self.read_result(request, call, outcome).await,
             false => self.task_of_long_call(request, call, outcome).await.map(Some),
+        }
+    }
+
+    /// Whether a call at this endpoint can reach the server.
+    fn leads_to(&self, endpoint: &Endpoint, server: &ServerName) -> bool {
+        // The built-in `call_tool` reaches every server.
+        let reaches = |named: &ServerName| named == server || named.is_builtin();
+        match endpoint {
+            Endpoint::Aggregate => true,
+            Endpoint::Server(named) => reaches(named),
+            Endpoint::Virtual(name) => self
+                .parts
+                .virtual_servers
+                .get(name.as_str())
+                .is_some_and(|found| {
+                    found
+                        .items_of(VirtualKind::Tool)
+                        .any(|item| reaches(&item.server))
+                }),
         }
     }
 

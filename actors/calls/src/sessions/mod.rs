@@ -31,6 +31,7 @@ use troupe_cluster::ClusterHandle;
 use troupe_protocol::id::ActorPath;
 use troupe_runtime::{Actor, ActorError, ChildSpec, Context, Mailbox, Reply, System};
 use troupe_store::Store;
+use troupe_store::life_cycle::{Audit, LifeCycle, PersonalData, Restore};
 
 use messages::{SessionError, SessionMessage, SessionsHandle, SharedSessions};
 use placed::SessionsHost;
@@ -40,9 +41,12 @@ use state::{SessionLimits, Sessions};
 /// How many sessions may wait to be opened or closed.
 const MAILBOX_MESSAGES_MAX: u32 = 4_096;
 
+const LIFE_CYCLE: LifeCycle =
+    LifeCycle::new(Restore::Replace, PersonalData::OfIdentity("/owner"), Audit::None);
+
 /// Opens the trees of this family, for the list of all trees.
 pub fn open_trees(store: &Store) {
-    store.replicated::<record::SessionRecord>(record::TREE, record::SCHEMA_VERSION);
+    store.replicated::<record::SessionRecord>(record::TREE, record::SCHEMA_VERSION, LIFE_CYCLE);
 }
 
 /// Owns the table of sessions.
@@ -66,7 +70,7 @@ pub fn sessions(
         mailbox: mailbox.clone(),
         shared: SharedSessions::new(
             Sessions::new(limits),
-            store.replicated(record::TREE, record::SCHEMA_VERSION),
+            store.replicated(record::TREE, record::SCHEMA_VERSION, LIFE_CYCLE),
             cluster,
         ),
     };

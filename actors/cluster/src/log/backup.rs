@@ -127,9 +127,9 @@ pub fn inspect_backup(backup: &mut File) -> Result<BackupHeader, LogError> {
 #[derive(Debug, Clone, Default)]
 pub struct Spared {
     /// All of these trees.
-    pub trees: &'static [&'static str],
+    pub trees: Vec<&'static str>,
     /// The records of these trees, to which the backup's other records are added.
-    pub growing_trees: &'static [&'static str],
+    pub growing_trees: Vec<&'static str>,
     /// And these records, by tree and key.
     pub records: HashSet<(String, String)>,
 }
@@ -227,7 +227,7 @@ async fn restore(
         find_differences(
             wanted.peekable(),
             current.peekable(),
-            spared.growing_trees,
+            &spared.growing_trees,
             &batches,
         )
     });

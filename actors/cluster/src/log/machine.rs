@@ -17,6 +17,7 @@ use tokio::sync::watch;
 use troupe_protocol::cluster::{ClusterFormat, Membership, NodeLabels, Placement};
 use troupe_protocol::id::NodeId;
 use troupe_protocol::wire;
+use troupe_store::life_cycle::{Audit, LifeCycle, PersonalData, Restore};
 use troupe_store::replicated::{LogIndex, ReplicatedSnapshot};
 use troupe_store::{RecordBatch, ReplicatedState, ReplicatedTree, Store, StoreError};
 
@@ -44,6 +45,8 @@ const DIGEST_TREE: &str = "log.digest";
 /// The key of the only record of a tree.
 const ONLY_KEY: &str = "now";
 const SCHEMA: u16 = 1;
+
+const LIFE_CYCLE: LifeCycle = LifeCycle::new(Restore::Keep, PersonalData::None, Audit::None);
 
 /// The state machine. Cheap to clone.
 #[derive(Clone)]
@@ -108,12 +111,12 @@ pub(super) struct Trees {
 impl Trees {
     pub(super) fn open(store: &Store) -> Self {
         Self {
-            membership: store.replicated(MEMBERSHIP_TREE, SCHEMA).strict(),
-            labels: store.replicated(LABELS_TREE, SCHEMA).strict(),
-            placements: store.replicated(PLACEMENTS_TREE, SCHEMA).strict(),
-            configuration: store.replicated(CONFIGURATION_TREE, SCHEMA).strict(),
-            requests: store.replicated(REQUESTS_TREE, SCHEMA).strict(),
-            digest: store.replicated(DIGEST_TREE, SCHEMA).strict(),
+            membership: store.replicated(MEMBERSHIP_TREE, SCHEMA, LIFE_CYCLE).strict(),
+            labels: store.replicated(LABELS_TREE, SCHEMA, LIFE_CYCLE).strict(),
+            placements: store.replicated(PLACEMENTS_TREE, SCHEMA, LIFE_CYCLE).strict(),
+            configuration: store.replicated(CONFIGURATION_TREE, SCHEMA, LIFE_CYCLE).strict(),
+            requests: store.replicated(REQUESTS_TREE, SCHEMA, LIFE_CYCLE).strict(),
+            digest: store.replicated(DIGEST_TREE, SCHEMA, LIFE_CYCLE).strict(),
         }
     }
 

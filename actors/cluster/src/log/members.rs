@@ -252,6 +252,7 @@ mod tests {
     #![allow(clippy::unwrap_used)]
     use troupe_protocol::cluster::Generation;
     use troupe_protocol::time::Timestamp;
+    use troupe_store::life_cycle::LifeCycle;
 
     use super::*;
     use troupe_store::{RecordBatch, Store};
@@ -491,7 +492,9 @@ mod tests {
             .map(|number| (id(number << 100), Epoch(u64::MAX)))
             .collect();
         let folder = tempfile::tempdir().unwrap();
-        let tree = Store::open(folder.path()).unwrap().replicated("membership", 1);
+        let tree = Store::open(folder.path())
+            .unwrap()
+            .replicated("membership", 1, LifeCycle::TEST);
         tree.put_into(&mut RecordBatch::default(), "now", &membership)
             .unwrap();
         let one_more = after(&membership, &MemberCommand::Add(long(1_000)));

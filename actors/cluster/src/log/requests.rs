@@ -123,6 +123,7 @@ fn is_remembered(at: u64, number: u64) -> bool {
 mod tests {
     #![allow(clippy::unwrap_used)]
     use troupe_protocol::id::NodeId;
+    use troupe_store::life_cycle::LifeCycle;
 
     use super::super::command::MemberRefusal;
     use super::super::propose::ENTRY_REQUESTS_MAX;
@@ -168,7 +169,7 @@ mod tests {
     fn the_requests_of_an_entry_fit_one_record_with_any_outcomes() {
         let folder = tempfile::tempdir().unwrap();
         let store = Store::open(folder.path()).unwrap();
-        let tree = store.replicated("requests", 1);
+        let tree = store.replicated("requests", 1, LifeCycle::TEST);
         let long = "\u{1}".repeat(KEY_BYTES_MAX);
         let name = "n".repeat(40);
         let holder = NodeId::from_ulid(ulid::Ulid(u128::MAX));

@@ -30,6 +30,7 @@ use troupe_protocol::api::{PAGE_ITEMS_DEFAULT, PAGE_ITEMS_MAX, Severity};
 use troupe_protocol::console::{ClusterEvent, ClusterEventKind, ClusterEventPage, ClusterEventQuery};
 use troupe_protocol::server::ServerName;
 use troupe_runtime::Deadline;
+use troupe_store::life_cycle::{Audit, LifeCycle, PersonalData, Restore};
 use troupe_store::replicated::WRITE_WITHIN;
 use troupe_store::{RecordBatch, ReplicatedTree, Store, StoreError, WriteError};
 use ulid::Ulid;
@@ -49,9 +50,16 @@ const UNSENT: &str = "unsent/";
 /// With the name of a member: its announced state.
 const NODE: &str = "cluster/node/";
 
+/// They tell of this cluster's nodes, and of a restore itself.
+const EVENTS_LIFE_CYCLE: LifeCycle = LifeCycle::new(Restore::Keep, PersonalData::Retained, Audit::None);
+const EVENT_STATES_LIFE_CYCLE: LifeCycle = LifeCycle::new(Restore::Keep, PersonalData::Retained, Audit::None);
+
 /// Opens the trees of this family, for the list of all trees.
 pub fn open_trees(store: &Store) -> (ReplicatedTree<ClusterEvent>, ReplicatedTree<String>) {
-    (store.replicated("events", 1), store.replicated("event_states", 1))
+    (
+        store.replicated("events", 1, EVENTS_LIFE_CYCLE),
+        store.replicated("event_states", 1, EVENT_STATES_LIFE_CYCLE),
+    )
 }
 
 /// The position in the audit chain before the entries of this time.

@@ -47,6 +47,7 @@ use troupe_cluster::shared_status::{Page, Reader, SharedStatus, read_all};
 use troupe_cluster::{ClusterHandle, EntityContext, ObserveTopic, ServiceError};
 use troupe_identity::access::AccessHandle;
 use troupe_policy::call_records::CallRecordsHandle;
+use troupe_policy::data_owner::{self, DataOwner, Remains};
 use troupe_policy::{CallEnd, CallOutcome, CallRecorder, FinishedCall, RunningId};
 use troupe_protocol::access::Role;
 use troupe_protocol::cluster::ClusterFormat;
@@ -57,6 +58,7 @@ use troupe_protocol::time::Timestamp;
 use troupe_runtime::{
     Actor, ActorError, ActorPath, ChildSpec, Context, Deadline, ExitReason, Mailbox, Message, System,
 };
+use troupe_store::life_cycle::{Audit, LifeCycle, PersonalData, Restore};
 use troupe_store::{ReplicatedTree, Store, WriteError};
 
 use self::counting::{Counts, KEPT_S, OwnSteps, Row};
@@ -75,6 +77,12 @@ const CHANGES_TOPIC: ObserveTopic = ObserveTopic::new("history_changes");
 const MAILBOX_MESSAGES_MAX: u32 = 16;
 const EVERY: Duration = Duration::from_secs(1);
 const FETCHED_WITHIN: Duration = Duration::from_secs(2);
+
+const EXPECTED_DURATIONS_LIFE_CYCLE: LifeCycle =
+    LifeCycle::new(Restore::Replace, PersonalData::None, Audit::None);
+/// They follow this cluster's history of calls, which no backup has.
+const CALL_TROUBLES_LIFE_CYCLE: LifeCycle =
+    LifeCycle::new(Restore::Keep, PersonalData::Retained, Audit::None);
 
 /// Who sees the error messages of servers.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -126,8 +134,8 @@ type ExpectedDurations = ReplicatedTree<BTreeMap<String, u32>>;
 /// Opens the trees of this family, for the list of all trees.
 pub fn open_trees(store: &Store) -> (ExpectedDurations, ReplicatedTree<Trouble>) {
     (
-        store.replicated("expected_durations", 1),
-        store.replicated("call_troubles", 1),
+        store.replicated("expected_durations", 1, EXPECTED_DURATIONS_LIFE_CYCLE),
+        store.replicated("call_troubles", 1, CALL_TROUBLES_LIFE_CYCLE),
     )
 }
 
@@ -471,5 +479,14 @@ impl Actor for History {
 
     fn snapshot(&self) -> serde_json::Value {
         json!({ "last_failure": self.failure.as_ref().map(ToString::to_string) })
+    }
+}
+
+impl DataOwner for HistoryHandle {
+    fn compact(&self) -> data_owner::Step<'_, Remains> {
+        Box::pin(async {
+            self.vacuum().await.map_err(data_owner::failed)?;
+            Ok(Remains::default())
+        })
     }
 }

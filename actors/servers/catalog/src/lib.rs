@@ -41,6 +41,7 @@ use troupe_protocol::server::ServerName;
 use troupe_protocol::server::catalog::Catalog;
 use troupe_protocol::server::recipe::BUILTIN_CATALOG;
 use troupe_protocol::time::Timestamp;
+use troupe_store::life_cycle::{Audit, AuditedKind, LifeCycle, PersonalData, Restore};
 
 pub use builtin::keeps_no_files;
 use copies::Held;
@@ -61,6 +62,21 @@ use troupe_store::{BlobId, RecordBatch, ReplicatedTree, Store, StoreError};
 /// Beside the built-in catalogue.
 pub const CATALOGS_MAX: usize = 32;
 const NO_COPY: &str = "this node has no copy yet. If no other node has one, add the catalogue again";
+
+const CATALOGS_LIFE_CYCLE: LifeCycle = LifeCycle::new(
+    Restore::Replace,
+    PersonalData::None,
+    Audit::Changes(&[AuditedKind {
+        prefix: "",
+        fields: Some("/source"),
+        actions: ["catalog.add", "catalog.add", "catalog.remove"],
+    }]),
+);
+const CATALOG_REQUESTS_LIFE_CYCLE: LifeCycle = LifeCycle::new(
+    Restore::Replace,
+    PersonalData::OfIdentity("/identity"),
+    Audit::None,
+);
 
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct CatalogRecord {
@@ -121,8 +137,8 @@ pub fn first_records(store: &Store) -> Result<RecordBatch, StoreError> {
 /// Opens the trees of this family, for the list of all trees.
 pub fn open_trees(store: &Store) -> (ReplicatedTree<CatalogRecord>, ReplicatedTree<StoredRequest>) {
     (
-        store.replicated("catalogs", 1),
-        store.replicated("catalog_requests", 1),
+        store.replicated("catalogs", 1, CATALOGS_LIFE_CYCLE),
+        store.replicated("catalog_requests", 1, CATALOG_REQUESTS_LIFE_CYCLE),
     )
 }
 

@@ -36,6 +36,7 @@ use std::time::SystemTime;
 
 use troupe_blobs::BlobOwner;
 use troupe_connections::upstream::Homes;
+use troupe_policy::data_owner::{DataOwner, LocalErasure, Remains, Step, failed, in_background};
 use troupe_protocol::api::Warning;
 use troupe_protocol::server::{ServerEntry, ServerMove, ServerName, ServerPlacement};
 use troupe_runtime::{
@@ -44,7 +45,7 @@ use troupe_runtime::{
 
 pub use error::PlacementError;
 pub use home::{HomeSnapshots, SavedHome, SavedHomes};
-pub use record::{FILES_TREE, FilesRecord, home_of, open_trees};
+pub use record::{FilesRecord, home_of, open_trees};
 pub use shared::PlacementParts;
 
 use shared::Shared;
@@ -219,5 +220,32 @@ impl Actor for PlacementActor {
             "leads": cluster.leads(),
             "servers": cluster.membership().servers_on(cluster.node_id()),
         })
+    }
+}
+
+impl DataOwner for PlacementHandle {
+    fn sweep(&self) -> Step<'_> {
+        Box::pin(async { self.sweep().await.map_err(failed) })
+    }
+
+    fn compact(&self) -> Step<'_, Remains> {
+        let placement = self.clone();
+        Box::pin(in_background(move || Remains {
+            files: placement.outdated_copies().into_iter().collect(),
+            notes: Vec::new(),
+        }))
+    }
+
+    fn erase_local<'a>(&'a self, local: &'a LocalErasure) -> Step<'a, bool> {
+        let spared_from = local.spared_from.map(|time| time.as_jiff().into());
+        Box::pin(async move {
+            self.erase_homes(&local.erasure.identities(), spared_from)
+                .await
+                .map_err(failed)
+        })
+    }
+
+    fn receives_copies(&self) -> bool {
+        true
     }
 }

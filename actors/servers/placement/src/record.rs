@@ -4,14 +4,18 @@ use serde::{Deserialize, Serialize};
 use troupe_protocol::id::NodeId;
 use troupe_protocol::time::Timestamp;
 use troupe_registry::SetAside;
+use troupe_store::life_cycle::{Audit, LifeCycle, PersonalData, Restore};
 use troupe_store::{BlobId, ReplicatedTree, Store};
 
 /// Its keys are `FOLDER/TIME`, with the time of the registration: a rename keeps the files, and a later server of the same name gets none.
 pub const FILES_TREE: &str = "server_files";
 
+/// They name this cluster's nodes. Homes are restored on their own.
+const LIFE_CYCLE: LifeCycle = LifeCycle::new(Restore::Keep, PersonalData::None, Audit::None);
+
 /// Opens the trees of this family, for the list of all trees.
 pub fn open_trees(store: &Store) -> ReplicatedTree<FilesRecord> {
-    store.replicated(FILES_TREE, 1)
+    store.replicated(FILES_TREE, 1, LIFE_CYCLE)
 }
 
 pub(crate) fn key_of(folder: &str, registered_at: Timestamp) -> String {

@@ -4,25 +4,17 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use troupe_protocol::access::{SecretName, User};
 use troupe_protocol::server::ServerName;
+use troupe_secrets::vault::{ACCOUNT_KEYS, ACCOUNTS, SECRET_PREFIX, VAULT_TREE};
+use troupe_store::life_cycle::ServerRemoval;
 use troupe_store::replicated::LooseRecord;
 use troupe_store::{RecordBatch, StoreError};
 
 use crate::account_origin::account_origin;
 use crate::draft::seal::login_secret;
 use crate::error::RegistryError;
-use crate::package_locks::PACKAGE_LOCKS;
 use crate::record::ServerRecord;
 use crate::set_aside::{Reason, SetAside, SetAsideTree};
 use crate::state::{Change, RegistryState};
-
-/// Its keys are `secret/NAME`.
-pub(crate) const VAULT: &str = "vault";
-pub(crate) const SECRET_PREFIX: &str = "secret/";
-/// The names of these secrets go on with `OWNER/SERVER/`.
-pub(crate) const ACCOUNTS: &str = "mine/of/";
-/// The keys of these two, and of the package locks, begin with `SERVER/`.
-pub(crate) const ACCEPTED_TOOLS: &str = "tool_definitions";
-pub(crate) const SERVER_LISTS: &str = "server_lists";
 
 /// The owner and the server of the account that has the secret with this name.
 pub fn account_of(secret: &str) -> Option<(&str, &str)> {
@@ -35,7 +27,7 @@ pub(crate) fn secret_in(record: &LooseRecord) -> Option<&str> {
     record
         .key
         .strip_prefix(SECRET_PREFIX)
-        .filter(|_| record.tree == VAULT)
+        .filter(|_| record.tree == VAULT_TREE)
 }
 
 pub(crate) fn failed(error: StoreError) -> RegistryError {
@@ -78,11 +70,7 @@ impl Belongings {
         if self.accounts.is_none() {
             self.all_accounts_seen = self.aside.unless_connected()?;
             let mut accounts: BTreeMap<String, Vec<LooseRecord>> = BTreeMap::new();
-            for record in self
-                .aside
-                .store
-                .loose_records(VAULT, &format!("{SECRET_PREFIX}{ACCOUNTS}"))?
-            {
+            for record in self.aside.store.loose_records(VAULT_TREE, ACCOUNT_KEYS)? {
                 let server = account_in(&record).map(|(_, server)| server.to_owned());
                 accounts
                     .entry(server.unwrap_or_default())
@@ -101,14 +89,16 @@ impl Belongings {
             .is_some_and(|accounts| !accounts.is_empty()))
     }
 
-    /// Removes the accounts at a server, and its records in these trees.
+    /// Removes the accounts at a server, and its records in the trees that are declared so.
     pub fn take(
         &mut self,
         server: &ServerName,
-        trees: &[&'static str],
+        kinds: &[ServerRemoval],
     ) -> Result<Vec<LooseRecord>, StoreError> {
         let mut records = self.accounts()?.remove(server.as_str()).unwrap_or_default();
-        for tree in trees {
+        let declared = self.aside.store.life_cycles();
+        for tree in declared.trees_with(|tree| tree.server_removal.is_some_and(|kind| kinds.contains(&kind)))
+        {
             records.extend(self.aside.store.loose_records(tree, &format!("{server}/"))?);
         }
         for record in &records {
@@ -124,7 +114,7 @@ impl Belongings {
 
     pub fn secret(&self, name: &SecretName) -> Result<Option<LooseRecord>, StoreError> {
         let key = format!("{SECRET_PREFIX}{name}");
-        let records = self.aside.store.loose_records(VAULT, &key)?;
+        let records = self.aside.store.loose_records(VAULT_TREE, &key)?;
         Ok(records.into_iter().find(|record| record.key == key))
     }
 
@@ -148,8 +138,10 @@ impl Belongings {
         let mut batches = BTreeMap::new();
         for record in &change.puts {
             match state.servers().get(&record.name) {
-                // A call that ran during the removal of a former server may have left them.
-                None => drop(self.take(&record.name, &[ACCEPTED_TOOLS]).map_err(failed)?),
+                None => drop(
+                    self.take(&record.name, &[ServerRemoval::SetAsideAndReset])
+                        .map_err(failed)?,
+                ),
                 Some(before) if origin_of(before) != origin_of(record) => {
                     self.change_origin(before, record).map_err(failed)?;
                 }
@@ -168,9 +160,11 @@ impl Belongings {
     /// The caller removes the `dropped` secrets.
     fn remove_server(&mut self, record: &ServerRecord, dropped: &[SecretName]) -> Result<(), StoreError> {
         let mut summary = summary_of(Reason::ServerRemoved, record);
-        let mut items = self.take(&record.name, &[ACCEPTED_TOOLS, PACKAGE_LOCKS])?;
-        // They are not set aside: a restored server gives them again.
-        self.take(&record.name, &[SERVER_LISTS])?;
+        let mut items = self.take(
+            &record.name,
+            &[ServerRemoval::SetAside, ServerRemoval::SetAsideAndReset],
+        )?;
+        self.take(&record.name, &[ServerRemoval::Delete])?;
         for name in dropped {
             let Some(secret) = self.secret(name)? else {
                 continue;

@@ -3,10 +3,11 @@
 use std::collections::BTreeSet;
 
 use troupe_protocol::access::UserId;
+use troupe_secrets::vault::{ACCOUNT_KEYS, VAULT_TREE};
 use troupe_store::replicated::LooseRecord;
 use troupe_store::{RecordBatch, StoreError};
 
-use crate::belongings::{ACCOUNTS, SECRET_PREFIX, VAULT, account_in};
+use crate::belongings::account_in;
 use crate::set_aside::SetAsideTree;
 
 impl SetAsideTree {
@@ -30,10 +31,7 @@ impl SetAsideTree {
             accounts.extend(account.map(|(owner, server)| format!("{owner}/{server}")));
             account.is_some()
         };
-        for secret in self
-            .store
-            .loose_records(VAULT, &format!("{SECRET_PREFIX}{ACCOUNTS}"))?
-        {
+        for secret in self.store.loose_records(VAULT_TREE, ACCOUNT_KEYS)? {
             if is_theirs(&secret) {
                 secret.remove_into(batch);
             }

@@ -6,9 +6,13 @@ use sha2::{Digest, Sha256};
 use troupe_outbound::runner::{Runner, Tool};
 use troupe_protocol::access::SecretTemplate;
 use troupe_protocol::server::{InstalledPackage, Libraries, Operation, ServerEntry};
+use troupe_store::life_cycle::{Audit, LifeCycle, PersonalData, Restore, ServerRemoval};
 use troupe_store::{ReplicatedTree, Store};
 
-pub(crate) const PACKAGE_LOCKS: &str = "package_locks";
+const PACKAGE_LOCKS: &str = "package_locks";
+
+const LIFE_CYCLE: LifeCycle =
+    LifeCycle::new(Restore::Replace, PersonalData::None, Audit::None).by_server(ServerRemoval::SetAside);
 
 /// The record under `SERVER/DIGEST`.
 #[derive(Debug, Clone, Serialize, Deserialize)]
@@ -32,7 +36,7 @@ impl StoredLock {
 }
 
 pub fn tree(store: &Store) -> ReplicatedTree<StoredLock> {
-    store.replicated(PACKAGE_LOCKS, 1)
+    store.replicated(PACKAGE_LOCKS, 1, LIFE_CYCLE)
 }
 
 /// Names what a command line installs, in the same way on all nodes and in all releases.

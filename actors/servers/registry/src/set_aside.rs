@@ -8,6 +8,7 @@ use serde::{Deserialize, Serialize};
 use troupe_protocol::access::User;
 use troupe_protocol::server::{ServerName, Transport};
 use troupe_protocol::time::Timestamp;
+use troupe_store::life_cycle::{Audit, LifeCycle, PersonalData, Restore};
 use troupe_store::replicated::{Conflict, LooseRecord, RecordVersion};
 use troupe_store::{RecordBatch, ReplicatedTree, Store, StoreError, WriteError};
 
@@ -23,6 +24,9 @@ const KEPT_MS: i64 = 7 * 24 * HOUR_MS;
 const FOLDER_KEPT_MS: i64 = KEPT_MS + HOUR_MS;
 /// Longer still, so that each node sees that the folder is due.
 const SUMMARY_KEPT_MS: i64 = KEPT_MS + 24 * HOUR_MS;
+
+/// The folders that the records describe are in no backup.
+const LIFE_CYCLE: LifeCycle = LifeCycle::new(Restore::Keep, PersonalData::ErasedByOwner, Audit::None);
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
@@ -108,8 +112,8 @@ impl SetAsideTree {
     pub(crate) fn new(store: &Store) -> Self {
         Self {
             store: store.clone(),
-            tree: store.replicated(TREE, 1),
-            servers: store.replicated(record::TREE, record::SCHEMA_VERSION),
+            tree: store.replicated(TREE, 1, LIFE_CYCLE),
+            servers: store.replicated(record::TREE, record::SCHEMA_VERSION, record::LIFE_CYCLE),
         }
     }
 

@@ -8,7 +8,7 @@ use std::sync::Arc;
 use troupe_protocol::server::ServerName;
 
 use crate::messages::RegistryEvent;
-use crate::record::{Assembly, SCHEMA_VERSION, StoredRecord, TREE, server_key};
+use crate::record::{Assembly, LIFE_CYCLE, SCHEMA_VERSION, StoredRecord, TREE, server_key};
 use crate::set_aside::SetAsideTree;
 use crate::state::{Change, RegistryState};
 pub(super) use change::Part;
@@ -45,7 +45,7 @@ impl RegistryStorage {
     pub fn new(store: &Store) -> Self {
         Self {
             store: store.clone(),
-            tree: store.replicated(TREE, SCHEMA_VERSION),
+            tree: store.replicated(TREE, SCHEMA_VERSION, LIFE_CYCLE),
             aside: SetAsideTree::new(store),
             feed: store.follow(TREES),
             heads: BTreeMap::new(),

@@ -2,8 +2,10 @@
 
 use std::collections::BTreeMap;
 
+use troupe_protocol::access::RuleCaller;
 use troupe_protocol::error::Code;
 use troupe_protocol::setup::{Expectation, Setup};
+use troupe_store::life_cycle::{Audit, AuditedKind, LifeCycle, PersonalData, Restore};
 use troupe_store::{ReplicatedTree, Store};
 
 use super::{Context, Kind, ObjectError};
@@ -11,11 +13,21 @@ use crate::SetupParts;
 
 const NAME_BYTES_MAX: usize = 400;
 
+const LIFE_CYCLE: LifeCycle = LifeCycle::new(
+    Restore::Replace,
+    PersonalData::Retained,
+    Audit::Changes(&[AuditedKind {
+        prefix: "",
+        fields: Some(""),
+        actions: ["expectation.set", "expectation.set", "expectation.remove"],
+    }]),
+);
+
 pub(crate) struct Expectations;
 
 impl Expectations {
     pub fn open(store: &Store) -> ReplicatedTree<Expectation> {
-        store.replicated("setup_expectations", 1)
+        store.replicated("setup_expectations", 1, LIFE_CYCLE)
     }
 }
 
@@ -54,6 +66,11 @@ impl Kind for Expectations {
     ) -> Result<Option<Expectation>, ObjectError> {
         if !(1..=NAME_BYTES_MAX).contains(&name.len()) {
             let text = format!("the name must have 1 to {NAME_BYTES_MAX} bytes");
+            let code = Code::InvalidSetup;
+            return Err(ObjectError::Refused { code, text });
+        }
+        if matches!(wanted.caller, RuleCaller::Client(_)) {
+            let text = "an expectation cannot name a client; name a user, group, key or role".to_owned();
             let code = Code::InvalidSetup;
             return Err(ObjectError::Refused { code, text });
         }

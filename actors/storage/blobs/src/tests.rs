@@ -9,6 +9,7 @@ use troupe_cluster::testkit::{Net, alone};
 use troupe_protocol::id::NodeId;
 use troupe_runtime::testkit::{self, PATIENCE, eventually, soon};
 use troupe_runtime::{ActorPath, System, SystemConfig};
+use troupe_store::life_cycle::LifeCycle;
 
 use super::testkit::service_with;
 use super::*;
@@ -284,7 +285,7 @@ async fn both_topics_copy_a_blob_that_then_waits_for_its_record() {
 #[tokio::test]
 async fn recorded_blobs_follow_their_tree_and_fail_at_an_unreadable_record() {
     let node = Node::alone();
-    let tree = node.store.replicated::<u32>("numbers", 1);
+    let tree = node.store.replicated::<u32>("numbers", 1, LifeCycle::TEST);
     tree.put("before", &1).await.unwrap();
     let recorded = RecordedBlobs::new(tree.clone(), |number| number);
     let sum = || recorded.read(|by_key| by_key.values().sum::<u32>());
@@ -293,10 +294,10 @@ async fn recorded_blobs_follow_their_tree_and_fail_at_an_unreadable_record() {
     tree.remove("before").await.unwrap();
     assert_eq!(sum().unwrap(), 2);
 
-    let of_later_release = node.store.replicated::<u32>("numbers", 2);
+    let of_later_release = node.store.replicated::<u32>("numbers", 2, LifeCycle::TEST);
     of_later_release.put("later", &4).await.unwrap();
     // The store judges records by the last declaration of their tree.
-    node.store.replicated::<u32>("numbers", 1);
+    node.store.replicated::<u32>("numbers", 1, LifeCycle::TEST);
     assert!(matches!(sum(), Err(BlobError::UnreadableRecord { .. })));
 }
 

@@ -171,6 +171,30 @@ pub fn nameless(folder: &Path) -> std::io::Result<File> {
     Ok(file)
 }
 
+/// Removes a folder that another program has filled, also if folders in it are read-only. Follows no links.
+///
+/// # Errors
+/// As [`std::fs::remove_dir_all`].
+pub fn remove_foreign_folder(folder: &Path) -> std::io::Result<()> {
+    use std::os::unix::fs::PermissionsExt;
+
+    match std::fs::remove_dir_all(folder) {
+        Err(error) if error.kind() == std::io::ErrorKind::PermissionDenied => {}
+        removed => return removed,
+    }
+    let mut pending = vec![folder.to_owned()];
+    while let Some(path) = pending.pop() {
+        if !path.symlink_metadata()?.is_dir() {
+            continue;
+        }
+        std::fs::set_permissions(&path, std::fs::Permissions::from_mode(PRIVATE_FOLDER_MODE))?;
+        for entry in std::fs::read_dir(&path)? {
+            pending.push(entry?.path());
+        }
+    }
+    std::fs::remove_dir_all(folder)
+}
+
 #[cfg(test)]
 mod tests {
     #![allow(clippy::unwrap_used)]
@@ -199,5 +223,22 @@ mod tests {
             error.contains("mode 640") && error.contains("chmod 600"),
             "{error}"
         );
+    }
+
+    #[test]
+    fn read_only_folders_are_removed_and_their_links_are_not_followed() {
+        use std::os::unix::fs::PermissionsExt;
+
+        let root = tempfile::tempdir().unwrap();
+        let [home, module, outside] = ["home", "home/module", "outside"].map(|name| root.path().join(name));
+        std::fs::create_dir_all(&module).unwrap();
+        std::fs::create_dir(&outside).unwrap();
+        std::os::unix::fs::symlink(&outside, module.join("link")).unwrap();
+        for folder in [&module, &home, &outside] {
+            std::fs::set_permissions(folder, std::fs::Permissions::from_mode(0o555)).unwrap();
+        }
+        remove_foreign_folder(&home).unwrap();
+        assert!(!home.exists());
+        assert!(outside.metadata().unwrap().permissions().readonly());
     }
 }

@@ -41,6 +41,7 @@ mod error;
 pub mod files;
 mod formats;
 mod identity;
+pub mod life_cycle;
 mod lock;
 mod pieces;
 mod raw_log;
@@ -75,6 +76,7 @@ pub use verify::{VerifyProblem, VerifyReport};
 
 use commit::Committer;
 use compaction::LiveEngine;
+use life_cycle::{LifeCycle, LifeCycles, PersonalData};
 use lock::FolderLock;
 use record_check::RecordCheck;
 use replicated::{ReplicatedCore, WriteHook};
@@ -125,6 +127,7 @@ struct StoreInner {
     /// Held during a write with an addition.
     turn: tokio::sync::Mutex<()>,
     records: Arc<RecordCheck>,
+    life_cycles: LifeCycles,
     inspection: Arc<Inspection>,
     engine: Arc<dyn Engine>,
     /// The same engine, for compactions.
@@ -175,6 +178,7 @@ impl Store {
                 hook: RwLock::new(None),
                 turn: tokio::sync::Mutex::new(()),
                 records,
+                life_cycles: LifeCycles::default(),
                 inspection: Arc::default(),
                 engine,
                 live,
@@ -190,10 +194,22 @@ impl Store {
     ///
     /// # Errors
     /// When the engine cannot open it.
-    pub fn tree<V>(&self, name: &'static str, schema_version: u16) -> Result<TypedTree<V>, StoreError>
+    pub fn tree<V>(
+        &self,
+        name: &'static str,
+        schema_version: u16,
+        personal_data: PersonalData,
+    ) -> Result<TypedTree<V>, StoreError>
     where
         V: Serialize + DeserializeOwned + Send + 'static,
     {
+        debug_assert!(
+            !matches!(
+                personal_data,
+                PersonalData::OfIdentity(_) | PersonalData::OfUserName(_)
+            ),
+            "only its owner can erase the local tree `{name}`"
+        );
         let raw = self
             .inner
             .engine
@@ -204,11 +220,21 @@ impl Store {
 
     /// The replicated tree with this name, without a zero byte and not empty. `schema_version` is that of `V` as this
     /// program knows it.
-    pub fn replicated<V>(&self, name: &'static str, schema_version: u16) -> ReplicatedTree<V>
+    pub fn replicated<V>(
+        &self,
+        name: &'static str,
+        schema_version: u16,
+        life_cycle: LifeCycle,
+    ) -> ReplicatedTree<V>
     where
         V: Serialize + DeserializeOwned + Send + 'static,
     {
+        self.inner.life_cycles.declare(name, life_cycle);
         ReplicatedTree::new(self.clone(), name, schema_version)
+    }
+
+    pub fn life_cycles(&self) -> &LifeCycles {
+        &self.inner.life_cycles
     }
 
     /// From now on writes to replicated trees go through this.

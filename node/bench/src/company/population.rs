@@ -6,6 +6,7 @@ use futures::{StreamExt, TryStreamExt, stream};
 use reqwest::Method;
 use serde_json::{Value, json};
 use troupe_protocol::mcp::Era;
+use troupe_store::life_cycle::PersonalData;
 use troupe_store::{Change, Store};
 use troupe_testbed::process::command_line;
 use ulid::Ulid;
@@ -79,7 +80,7 @@ impl Population {
     pub async fn store_conversations(&self, data: &Path, conversations: usize) -> Result<(), BenchError> {
         let store = Store::open(data).map_err(failed("data folder"))?;
         let tree = store
-            .tree::<Value>("conversations", 1)
+            .tree::<Value>("conversations", 1, PersonalData::ErasedByOwner)
             .map_err(failed("data folder"))?;
         let now = jiff::Timestamp::now().to_string();
         let mut records = self.people.iter().cycle().take(conversations).map(|person| {

@@ -101,6 +101,19 @@ pub enum KeyCommand {
         #[arg(id = "which", value_name = "KEY")]
         key: String,
     },
+    /// Take over a program's key from the person who made it.
+    ///
+    /// An operator or administrator key without a user stops when its creator leaves the identity provider. After this
+    /// command, the key works as if you had made it. Its secret stays the same, so rotate it too.
+    TakeOver {
+        /// Name or ID of the key; see `troupe status`.
+        #[arg(id = "which", value_name = "KEY")]
+        key: String,
+    },
+    /// Replace a lost `admin.key` in the data folder of a stopped node.
+    ///
+    /// The node creates a new administrator key at its next start. The lost key stays valid until you revoke it.
+    Recover,
     /// Create a one-time link that signs you in to the web UI as administrator.
     LoginLink,
 }
@@ -221,20 +234,34 @@ pub async fn run(
             })?;
             output.show(answer, |_: Value| format!("revoked {key}"))?;
         }
-        KeyCommand::LoginLink => {
-            let link = client.post(&["login-link"], &json!({})).await?;
-            let url = link["url"].as_str().unwrap_or_default().to_owned();
-            output.show(link, |link: LoginLink| {
+        KeyCommand::TakeOver { key } => {
+            let id = find(&all_keys(client).await?, &key)?;
+            let taken = client.post(&["keys", &id, "take-over"], &json!({})).await?;
+            output.show(taken, |taken: KeyInfo| {
                 format!(
-                    "{}\nThe link works once, within {}.",
-                    link.url,
-                    duration(link.expires_in_ms)
+                    "took over {}. Its creator may know its secret, so run `troupe key rotate {id}`",
+                    taken.name
                 )
             })?;
-            note_container(client, &url, output);
         }
+        KeyCommand::Recover => {} // needs no running node; handled by the caller
+        KeyCommand::LoginLink => login_link(client, output).await?,
     }
     Ok(ExitCode::SUCCESS)
+}
+
+async fn login_link(client: &Client, output: Output) -> Result<(), CliError> {
+    let link = client.post(&["login-link"], &json!({})).await?;
+    let url = link["url"].as_str().unwrap_or_default().to_owned();
+    output.show(link, |link: LoginLink| {
+        format!(
+            "{}\nThe link works once, within {}.",
+            link.url,
+            duration(link.expires_in_ms)
+        )
+    })?;
+    note_container(client, &url, output);
+    Ok(())
 }
 
 /// Explains a link to a node in a container.

@@ -142,10 +142,12 @@ pub struct OpeningArgs {
 
 #[derive(Debug, Args)]
 pub struct RuleArgs {
-    /// Callers to which the rule applies: everyone, user:NAME, group:NAME, key:NAME, or role:ROLE (user, operator or
+    /// Callers to which the rule applies: everyone, user:NAME, group:NAME, key:NAME, client:SITE, or role:ROLE (user, operator or
     /// admin); comma-separated.
     ///
     /// Users, groups and keys must exist. `role:ROLE` means exactly this role, not the roles that include it.
+    /// Rules that deny or ask also apply to all keys and clients of a user with that role. `client:SITE` means the connected
+    /// clients of a site, such as chatgpt.com; an allow rule applies only to those that have signed with a key of that site.
     callers: CallerList,
     /// Servers or virtual servers to which the rule applies, separated by spaces or commas; * stands for any characters.
     #[arg(required = true, num_args = 1.., value_delimiter = ',')]
@@ -388,10 +390,14 @@ fn explained(answer: AccessExplanation) -> String {
         true => "allowed",
         false => "denied",
     };
-    let decided = match answer.depends_on_arguments {
+    let mut decided = match answer.depends_on_arguments {
         true => answer.reason, // says so
         false => format!("{decided}: {}", answer.reason),
     };
+    for other in answer.differing {
+        let decision = if other.allowed { "allowed" } else { "denied" };
+        decided = format!("{decided}\nbut {decision} for {}: {}", other.name, other.reason);
+    }
     let rules: Vec<AccessRule> = answer.rule.into_iter().chain(answer.closed_by).collect();
     match rules.is_empty() {
         true => decided,

@@ -19,7 +19,6 @@ const ERASED_WITHIN: Duration = Duration::from_secs(3_600);
 const STAYS: &str = "\
 These stay:
 - the names of the user's keys and error messages in the console's history, for a week, and the counts of limits
-- the names of the user and its keys in the list of revoked keys, for 30 days
 - the key name in the record of a call that waited for approval during the removal
 - names in other people's audit entries and approvals, in events, and as the author of rules and other settings
 - audit entries that release 0.3 has written, and the chats of restricted keys that it has revoked
@@ -72,6 +71,11 @@ fn in_words(name: &str, erased: &ErasedUser) -> String {
         ),
         STAYS.to_owned(),
     ];
+    for rule in &erased.changed_rules {
+        lines.push(format!(
+            "The access rule {rule} no longer names the user, and permits no more than before."
+        ));
+    }
     for name in &erased.kept_collections {
         lines.push(format!(
             "The collection {name} stays, because other people use it. What the user added to it stays under the pseudonym; see \

@@ -2,6 +2,7 @@
 
 use troupe_edge::{ApiError, ApiResult};
 use troupe_protocol::access::{Delegation, NewAccessRule, Principal, Role};
+use troupe_protocol::cluster::ClusterFormat;
 use troupe_protocol::error::Code;
 use troupe_protocol::server::ServerPatch;
 
@@ -60,8 +61,13 @@ impl ApiState {
         Some(self.delegation(principal)).filter(|own| !own.audits && !principal.may(Role::Admin))
     }
 
-    /// Refuses a change of a rule that reaches beyond the servers of an owner.
+    /// Refuses a change of a rule that reaches beyond the servers of an owner, or that some nodes cannot read.
     pub(crate) fn check_manages(&self, principal: &Principal, rule: &NewAccessRule) -> ApiResult<()> {
+        if rule.names_client() {
+            self.registry
+                .cluster_format()
+                .require(ClusterFormat::V5, "a rule that names a client")?;
+        }
         if principal.may(Role::Admin) {
             return Ok(());
         }

@@ -54,7 +54,7 @@ const COMPRESSED_BYTES_MIN: u64 = 8 * 1024;
 /// The routes of the API and the UI. The UI answers all paths that no route has.
 pub fn routes(state: ApiState) -> Router {
     let timed = Router::new()
-        .merge(scim::routes())
+        .merge(scim::routes(&state))
         .merge(rest::routes())
         .merge(official::routes())
         .merge(oauth::routes(&state))

@@ -19,6 +19,7 @@ use troupe_monitoring::{events::EventsHandle, history::HistoryHandle};
 use troupe_placement::PlacementHandle;
 use troupe_policy::{approvals::ApprovalsHandle, call_records::CallRecordsHandle, guards::GuardsHandle};
 use troupe_registry::VirtualServersHandle;
+use troupe_removal::Removals;
 use troupe_runtime::OpaqueArc;
 use troupe_secrets::vault::VaultHandle;
 use troupe_setup::Setups;
@@ -48,6 +49,7 @@ pub struct ApiContext {
     pub setups: Setups,
     pub backups: BackupsHandle,
     pub compaction: CompactionHandle,
+    pub removals: Arc<Removals>,
     pub vault: VaultHandle,
     pub virtual_servers: VirtualServersHandle,
     pub sessions: SessionsHandle,

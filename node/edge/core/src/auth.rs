@@ -156,14 +156,26 @@ fn audit_refusal(
         return;
     }
     let caller = identify(state, request.headers(), access).ok();
-    let anonymous = Principal::anonymous();
+    let key = presented(request.headers()).flatten();
+    let holder = key.and_then(|key| state.access.refused_holder(key));
+    let holder = holder.unwrap_or_else(Principal::anonymous);
+    // Only for a key that is or was valid, so that strangers cause no warning.
+    if is_wrong
+        && request.uri().path().starts_with("/scim/")
+        && let Some(name) = key.and_then(|key| state.access.key_name(key))
+    {
+        state.scim_reports.add(&format!(
+            "The key {name} was refused: it is revoked, replaced or expired"
+        ));
+    }
     let principal = of_token
         .as_deref()
+        .or(refusal.holder())
         .or(caller.as_ref().map(|caller| &*caller.principal));
     let reason = format!("{}: {}", problem.code, problem.title);
     state
         .audit_log
-        .record_refusal(principal.unwrap_or(&anonymous), &route_of(request), &reason);
+        .record_refusal(principal.unwrap_or(&holder), &route_of(request), &reason);
 }
 
 /// The principal of an access token, for a request to this path.

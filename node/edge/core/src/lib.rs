@@ -39,6 +39,7 @@ pub mod problem;
 pub mod resource;
 pub mod rules;
 pub mod scim_problem;
+pub mod scim_reports;
 pub mod sse;
 pub mod state;
 pub mod trace;

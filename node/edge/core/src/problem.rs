@@ -5,6 +5,7 @@ use axum::{
     response::{IntoResponse, Response},
 };
 use http::{HeaderMap, HeaderValue, StatusCode, header};
+use troupe_protocol::access::Principal;
 use troupe_protocol::error::{Code, Coded, Problem};
 use troupe_protocol::id::CorrelationId;
 
@@ -16,6 +17,8 @@ pub const PROBLEM_JSON: HeaderValue = HeaderValue::from_static("application/prob
 pub struct ApiError {
     problem: Box<Problem>,
     headers: HeaderMap,
+    /// Whose credential is refused; for the audit log.
+    holder: Option<Box<Principal>>,
 }
 
 pub type ApiResult<T> = Result<T, ApiError>;
@@ -39,6 +42,7 @@ impl ApiError {
         Self {
             problem: Box::new(Problem::new(code, detail)),
             headers,
+            holder: None,
         }
     }
 
@@ -55,6 +59,17 @@ impl ApiError {
     pub fn challenging(mut self, challenge: HeaderValue) -> Self {
         self.headers.insert(header::WWW_AUTHENTICATE, challenge);
         self
+    }
+
+    #[must_use]
+    pub(crate) fn with_holder(mut self, holder: Option<Principal>) -> Self {
+        self.holder = holder.map(Box::new);
+        self
+    }
+
+    /// The deactivated or removed user whose account is refused.
+    pub fn holder(&self) -> Option<&Principal> {
+        self.holder.as_deref()
     }
 
     /// The problem document.

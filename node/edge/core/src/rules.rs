@@ -296,6 +296,7 @@ pub const RULES: &[Rule] = &[
     scoped("POST", "/api/v1/keys", USER),
     scoped("DELETE", "/api/v1/keys/{id}", USER),
     scoped("POST", "/api/v1/keys/{id}/rotate", USER),
+    rule("POST", "/api/v1/keys/{id}/take-over", ADMIN),
     rule("POST", "/api/v1/login-link", ADMIN),
     rule("GET", "/api/v1/secrets", ADMIN),
     rule("PUT", "/api/v1/secrets/{name}", ADMIN),

@@ -14,7 +14,7 @@ use troupe_connections::upstream::UpstreamsHandle;
 use troupe_edge::certificates::{self, CertificateFiles, CertificateStore};
 use troupe_edge::port::{Pages, Port, actor::Edge, listener::ConnectionLimits, peers};
 use troupe_edge::{EdgeState, audited::LoggedReads, state::Handles};
-use troupe_edge_api::rest::{personal_data, setup};
+use troupe_edge_api::rest::setup;
 use troupe_edge_api::status::{offer_to_history, own_warnings, serve_withdrawals, unencrypted_warning};
 use troupe_edge_api::{ApiContext, ApiState, LiveChannels, live};
 use troupe_edge_mcp::McpState;
@@ -86,6 +86,7 @@ pub(super) fn state(
         placement: servers.placement,
         catalogs: servers.catalogs,
         setups,
+        removals: Arc::clone(&backups.removals),
         backups,
         compaction,
         vault: records.vault,
@@ -161,7 +162,6 @@ pub(super) fn children(
     let mut children = vec![
         events_child(state, top.child("events"), ground.generation),
         live::child(state, top.child("live")),
-        personal_data::child(state, top.child("erasures")),
         peers,
         edge,
     ];

@@ -20,7 +20,9 @@ use troupe_cluster::{ClusterHandle, identity::ClusterKey, link::HttpStream};
 use troupe_compaction::{CompactionHandle, CompactionParts};
 use troupe_config::Config;
 use troupe_edge_api::ApiState;
+use troupe_policy::data_owner::{DataOwner, DataOwners, FormerCallRecords};
 use troupe_protocol::cluster::{Generation, NodeName};
+use troupe_removal::Removals;
 use troupe_runtime::{ActorPath, ChildSpec, System};
 use troupe_store::Store;
 
@@ -72,8 +74,10 @@ pub async fn build(
     let servers = servers::build(&config, ground, &records, receivers, &mut children)?;
     let assistant = assistant::build(&config, ground, &records, &servers.upstreams, &mut children)?;
     let catalogs_child = servers.catalogs.child(system, top.child("catalogs"));
-    let (backups, backups_child) = backups(&config, ground, &records, &servers, &assistant)?;
-    let compaction = compaction(&config, ground, &records, &servers, &assistant)?;
+    let removals = removals(ground, &records, &servers, &assistant);
+    children.last.push(removals.child(system, top.child("erasures")));
+    let (backups, backups_child) = backups(&config, ground, &records, &servers, &assistant, &removals)?;
+    let compaction = compaction(&config, ground, &removals.owners)?;
     // After all owners of blobs, and before the compaction, which sweeps.
     children.last.push(ground.blobs.child(system, top.child("blobs")));
     children
@@ -111,8 +115,10 @@ fn backups(
     records: &Records,
     servers: &Servers,
     assistant: &Assistant,
+    removals: &Arc<Removals>,
 ) -> Result<(BackupsHandle, ChildSpec), StartError> {
     let parts = Backups {
+        removals: Arc::clone(removals),
         store: ground.store.clone(),
         blobs: ground.blobs.clone(),
         log: ground.cluster.log().cloned().ok_or_else(no_cluster)?,
@@ -132,24 +138,51 @@ fn backups(
     ))
 }
 
-fn compaction(
-    config: &Config,
+fn removals(
     ground: &ServiceDependencies<'_>,
     records: &Records,
     servers: &Servers,
     assistant: &Assistant,
+) -> Arc<Removals> {
+    let call_records: Box<dyn DataOwner> = match &records.call_records {
+        Some(call_records) => Box::new(call_records.clone()),
+        None => Box::new(FormerCallRecords(ground.store.folder().to_owned())),
+    };
+    let owners: Vec<Box<dyn DataOwner>> = vec![
+        // First, because an erasure may wait for it, and repeats the earlier owners meanwhile.
+        Box::new(servers.placement.clone()),
+        Box::new(assistant.conversations.clone()),
+        Box::new(assistant.documents.clone()),
+        Box::new(assistant.glazyr.clone()),
+        call_records,
+        Box::new(records.guards.kept().clone()),
+        Box::new(records.history.clone()),
+        Box::new(records.access.clone()),
+        // Last, because the others add entries.
+        Box::new(records.audit_log.clone()),
+    ];
+    Arc::new(Removals {
+        store: ground.store.clone(),
+        cluster: ground.cluster.clone(),
+        access: records.access.clone(),
+        audit_log: records.audit_log.clone(),
+        registry: records.registry.clone(),
+        vault: records.vault.clone(),
+        owners: owners.into(),
+    })
+}
+
+fn compaction(
+    config: &Config,
+    ground: &ServiceDependencies<'_>,
+    owners: &DataOwners,
 ) -> Result<CompactionHandle, StartError> {
     Ok(CompactionHandle::new(CompactionParts {
         store: ground.store.clone(),
         blobs: ground.blobs.clone(),
         cluster: ground.cluster.clone(),
         log: ground.cluster.log().cloned().ok_or_else(no_cluster)?,
-        conversations: assistant.conversations.clone(),
-        documents: assistant.documents.clone(),
-        kept: records.guards.kept().clone(),
-        call_records: records.call_records.clone(),
-        history: records.history.clone(),
-        placement: servers.placement.clone(),
+        owners: Arc::clone(owners),
         erase_within: config.store.erase_within_ms.millis(),
     }))
 }

@@ -14,9 +14,10 @@ use tempfile::NamedTempFile;
 use tokio::io::{AsyncBufReadExt, AsyncWriteExt, BufReader};
 use tokio::net::{TcpListener, TcpStream};
 use tokio_rustls::TlsAcceptor;
+use troupe_tests::node::lasting_address;
 use troupe_tests::{Answer, NodeOptions};
 
-use super::{Browser, CONSENT, Client, REDIRECT_URI, approval, assert_error, grants, shop};
+use super::{Browser, CONSENT, Client, REDIRECT_URI, WITHIN, approval, assert_error, grants, shop};
 
 const ASSERTION_TYPE: &str = "urn:ietf:params:oauth:client-assertion-type:jwt-bearer";
 
@@ -30,6 +31,10 @@ struct Site {
 
 impl Site {
     async fn start() -> Self {
+        Self::start_with("private_key_jwt").await
+    }
+
+    async fn start_with(auth_method: &str) -> Self {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let site = Self {
             port: listener.local_addr().unwrap().port(),
@@ -52,7 +57,7 @@ impl Site {
             )
             .unwrap();
         let acceptor = TlsAcceptor::from(Arc::new(config));
-        let (document, keys) = (site.document(), site.keys());
+        let (document, keys) = (site.document(auth_method), site.keys());
         let connections = Arc::clone(&site.connections);
         tokio::spawn(async move {
             while let Ok((stream, _)) = listener.accept().await {
@@ -67,12 +72,12 @@ impl Site {
         format!("https://localhost:{}/client.json", self.port)
     }
 
-    fn document(&self) -> Value {
+    fn document(&self, auth_method: &str) -> Value {
         json!({
             "client_id": self.client_id(),
             "client_name": "Notebook",
             "redirect_uris": [REDIRECT_URI],
-            "token_endpoint_auth_method": "private_key_jwt",
+            "token_endpoint_auth_method": auth_method,
             "jwks_uri": format!("https://localhost:{}/keys.json", self.port),
         })
     }
@@ -164,6 +169,9 @@ async fn a_client_with_a_document_gets_tokens_only_with_its_signature() {
     let tokens = exchange_signed(&client, &code, &site.signing_key, &endpoint, 60)
         .await
         .ok();
+    node.cli(&["access", "allow", "client:localhost", "shop"])
+        .await
+        .ok();
     client.assert_works(&tokens).await;
     assert_error(&client.refresh(&tokens).await, 401, "invalid_client");
 
@@ -189,4 +197,27 @@ async fn a_document_at_a_private_address_is_refused_without_a_connection() {
         assert!(problem.contains("oauth.private_client_hosts"), "{problem}");
     }
     assert_eq!(site.connections.load(Ordering::Relaxed), 0);
+}
+
+#[tokio::test]
+async fn a_renewal_does_not_ask_the_site_of_the_client() {
+    let site = Site::start_with("none").await;
+    let options = site
+        .trusting_node()
+        .listen(lasting_address())
+        .environment("TROUPE_OAUTH_PRIVATE_CLIENT_HOSTS", "localhost");
+    let (mut node, _upstream) = shop(options).await;
+    let ada = Browser::of_new_user(&node, "ada", "user").await;
+    let tokens = Client::with_id(&node, &site.client_id())
+        .await
+        .connect(&ada)
+        .await;
+    let connections = site.connections.load(Ordering::Relaxed);
+
+    node.stop(WITHIN).await;
+    node.start_again().await;
+    node.wait_online("shop").await;
+    let client = Client::with_id(&node, &site.client_id()).await;
+    client.assert_works(&client.refresh(&tokens).await.ok()).await;
+    assert_eq!(site.connections.load(Ordering::Relaxed), connections);
 }

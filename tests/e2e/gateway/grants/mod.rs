@@ -1,5 +1,6 @@
 //! Troupe as an authorization server for its own users. People consent through the API here; tests/browser has the page.
 
+mod choices;
 mod conformance;
 mod documents;
 mod keys;
@@ -16,8 +17,8 @@ use troupe_tests::upstream::HttpUpstream;
 use troupe_tests::{Answer, Api, Cluster, ClusterOptions, Node, NodeOptions, eventually, wire};
 
 /// The example of RFC 7636, appendix B.
-const VERIFIER: &str = "dBjftJeZ4CVP-mB92K27uhbUJU1p1r_wW1gFWFOEjXk";
-const CHALLENGE: &str = "E9Melhoa2OwvFrEMTJguCHaoeK1t8URWbuGJSstw-cM";
+pub(super) const VERIFIER: &str = "dBjftJeZ4CVP-mB92K27uhbUJU1p1r_wW1gFWFOEjXk";
+pub(super) const CHALLENGE: &str = "E9Melhoa2OwvFrEMTJguCHaoeK1t8URWbuGJSstw-cM";
 /// No test follows a redirect to this URI.
 pub(super) const REDIRECT_URI: &str = "https://app.example.org/back";
 /// The public URL of a cluster. Requests go to its nodes.
@@ -29,7 +30,7 @@ const WITHIN: Duration = Duration::from_secs(60);
 /// Replaces parameters of a request. An empty value removes the parameter.
 type Changes<'a> = &'a [(&'a str, &'a str)];
 
-async fn add_shop(node: &Node) -> HttpUpstream {
+pub(super) async fn add_shop(node: &Node) -> HttpUpstream {
     let upstream = HttpUpstream::start().await;
     let server = json!({ "name": "shop", "url": upstream.url });
     node.api.post("/api/v1/servers", &server).await.ok();
@@ -58,6 +59,13 @@ pub(super) struct Browser {
 }
 
 impl Browser {
+    pub fn with_session(node: &Node, cookie: String) -> Self {
+        Self {
+            api: node.api.with_key(None),
+            cookie,
+        }
+    }
+
     async fn of_new_user(node: &Node, name: &str, role: &str) -> Self {
         node.cli(&["user", "add", name, "--role", role]).await.ok();
         Self::invited(node, name).await
@@ -66,8 +74,12 @@ impl Browser {
     pub async fn invited(node: &Node, name: &str) -> Self {
         let invitation = node.cli(&["user", "invite", name, "--json"]).await.json();
         let (_, code) = text(&invitation["url"]).split_once("code=").unwrap();
+        Self::signed_in(node, &json!({ "code": code })).await
+    }
+
+    pub async fn signed_in(node: &Node, proof: &Value) -> Self {
         let api = node.api.with_key(None);
-        let signed_in = api.post("/api/v1/login", &json!({ "code": code })).await;
+        let signed_in = api.post("/api/v1/login", proof).await;
         assert_eq!(signed_in.status, 200, "{signed_in:?}");
         let cookie = signed_in.headers[SET_COOKIE].to_str().unwrap();
         let cookie = cookie.split(';').next().unwrap().to_owned();
@@ -201,8 +213,21 @@ pub(super) async fn echo(api: &Api, address: &str) -> Answer {
     .await
 }
 
+/// Whether a call reaches the shop.
+pub(super) async fn may_call(api: &Api) -> bool {
+    let answer = echo(api, SHOP).await;
+    if answer.status == 200 && answer.json()["result"]["content"][0]["text"] == "hello" {
+        return true;
+    }
+    assert!(
+        matches!(answer.status, 401 | 403 | 404) || answer.text.contains("denied"),
+        "{answer:?}"
+    );
+    false
+}
+
 /// The grants among the keys that an administrator sees.
-async fn grants(node: &Node) -> Vec<Value> {
+pub(super) async fn grants(node: &Node) -> Vec<Value> {
     let keys = node.api.get("/api/v1/keys").await.ok();
     let keys = keys["items"].as_array().unwrap().iter();
     keys.filter(|key| key["grant"].is_object()).cloned().collect()
@@ -231,7 +256,7 @@ fn form(usual: Changes<'_>, changes: Changes<'_>) -> String {
     url.query().unwrap().to_owned()
 }
 
-fn parameter(url: &Url, name: &str) -> Option<String> {
+pub(super) fn parameter(url: &Url, name: &str) -> Option<String> {
     let (_, value) = url.query_pairs().find(|(found, _)| found == name)?;
     Some(value.into_owned())
 }

@@ -14,7 +14,7 @@ use super::clients::run_client;
 const SCIM_JSON: &str = "application/scim+json";
 
 /// A client with a key for SCIM.
-struct Provider(Api);
+pub(super) struct Provider(Api);
 
 async fn add_key(node: &Node) -> String {
     let key = node.cli(&["key", "add", "provider", "--scim"]).await.ok();
@@ -22,7 +22,7 @@ async fn add_key(node: &Node) -> String {
 }
 
 impl Provider {
-    async fn of(node: &Node) -> Self {
+    pub async fn of(node: &Node) -> Self {
         Self(node.api.with_key(Some(&add_key(node).await)))
     }
 
@@ -41,7 +41,7 @@ impl Provider {
     }
 
     /// Returns the ID of the new resource, and its path.
-    async fn create(&self, endpoint: &str, resource: Value) -> (String, String) {
+    pub async fn create(&self, endpoint: &str, resource: Value) -> (String, String) {
         let answer = self.send(Method::POST, endpoint, &resource.to_string()).await;
         assert_eq!(answer.status, 201, "{answer:?}");
         let id = answer.json()["id"].as_str().unwrap().to_owned();
@@ -50,13 +50,13 @@ impl Provider {
         (id, path)
     }
 
-    async fn patch(&self, path: &str, operations: Value) -> Answer {
+    pub async fn patch(&self, path: &str, operations: Value) -> Answer {
         let body =
             json!({ "schemas": ["urn:ietf:params:scim:api:messages:2.0:PatchOp"], "Operations": operations });
         self.send(Method::PATCH, path, &body.to_string()).await
     }
 
-    async fn set_active(&self, user: &str, is_active: bool) {
+    pub async fn set_active(&self, user: &str, is_active: bool) {
         let change = json!([{ "op": "replace", "path": "active", "value": is_active }]);
         self.patch(user, change).await.ok();
     }
@@ -190,4 +190,45 @@ async fn refusals_have_the_form_of_scim_and_change_nothing() {
         );
         assert_ne!(provider.get(path).await.ok()["displayName"], "changed");
     }
+}
+
+#[tokio::test]
+async fn a_nested_group_costs_no_removal_and_the_status_names_it() {
+    let node = Node::start().await;
+    let provider = Provider::of(&node).await;
+    let (ada, _) = provider.create("/Users", json!({ "userName": "ada" })).await;
+    let (bob, _) = provider.create("/Users", json!({ "userName": "bob" })).await;
+    let (nested, _) = provider
+        .create("/Groups", json!({ "displayName": "north" }))
+        .await;
+    let group = json!({ "displayName": "sales", "members": [{ "value": ada }] });
+    let (_, sales) = provider.create("/Groups", group).await;
+    assert_eq!(provider.get("/Users/unknown").await.status, 404);
+    assert!(!node.cli(&["status"]).await.stdout.contains("SCIM"));
+
+    let operations = json!([
+        { "op": "remove", "path": "members", "value": [{ "value": ada }] },
+        { "op": "add", "path": "members", "value": [{ "value": nested }, { "value": bob }] },
+    ]);
+    provider.patch(&sales, operations).await.ok();
+    assert_eq!(provider.members(&sales).await, [bob]);
+    let status = node.cli(&["status"]).await.stdout;
+    assert!(status.contains(&nested), "{status}");
+
+    let features = provider.get("/ServiceProviderConfig").await.ok();
+    let announced = usize::try_from(features["bulk"]["maxOperations"].as_u64().unwrap()).unwrap();
+    let addition = json!({ "op": "add", "path": "members", "value": [{ "value": ada }] });
+    provider
+        .patch(&sales, json!(vec![&addition; announced]))
+        .await
+        .ok();
+    assert!(
+        provider
+            .patch(&sales, json!(vec![&addition; announced + 1]))
+            .await
+            .status
+            >= 400
+    );
+    let status = node.cli(&["status"]).await.stdout;
+    assert!(status.contains(&sales), "{status}");
 }

@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 use secrecy::{ExposeSecret, SecretString};
 use troupe_protocol::access::{KeyInfo, NewKey, Principal, Role};
 use troupe_protocol::cluster::NodeName;
+use troupe_store::life_cycle::PersonalData;
 use troupe_store::{RecordBatch, Store, StoreError, TypedTree, WriteError, files};
 use zeroize::Zeroizing;
 
@@ -101,9 +102,17 @@ pub async fn prepare_joined(store: &Store, name: &NodeName) -> Result<Option<Fir
     Ok(Some(FirstStart::new(token, &key, path)))
 }
 
+/// Lets a stopped node whose `admin.key` is gone get a new key at its next start, as if it had just joined.
+///
+/// # Errors
+/// When the store fails.
+pub async fn request_new_key(store: &Store) -> Result<(), StoreError> {
+    given(store)?.remove(GIVEN_KEY).await.map(drop)
+}
+
 /// Whether an administrator key was created for this node.
 pub(super) fn given(store: &Store) -> Result<TypedTree<bool>, StoreError> {
-    store.tree(GIVEN_TREE, GIVEN_SCHEMA)
+    store.tree(GIVEN_TREE, GIVEN_SCHEMA, PersonalData::None)
 }
 
 async fn make_joined_key(

@@ -48,6 +48,11 @@ pub enum AccessMessage {
         /// With the key itself, which is returned only here.
         reply: Reply<Result<(KeyInfo, SecretString), AccessError>>,
     },
+    TakeOverKey {
+        id: KeyId,
+        by: Principal,
+        reply: Reply<Result<KeyInfo, AccessError>>,
+    },
     /// Revoke the keys that were created for a node when the node joined.
     RevokeKeysOfNode {
         node: NodeName,
@@ -166,6 +171,11 @@ impl AccessHandle {
             principal.key_id == Some(key.id) || (user.is_some() && key.user.as_deref() == user)
         });
         keys
+    }
+
+    /// The principal that a request with this key gets; `None` if a user on whom it depends is deactivated. Reads local state.
+    pub fn principal_of_key(&self, id: KeyId) -> Option<Principal> {
+        self.view.load().principal_of_key(id)
     }
 
     /// Whether a key exists. Reads local state.

@@ -34,10 +34,12 @@ mod first_start;
 mod grants;
 mod messages;
 mod own_keys;
+mod restore_filter;
 mod restored;
 mod revoked;
 mod rotation;
 mod session;
+mod sponsors;
 mod state;
 mod storage;
 pub(crate) mod token;
@@ -49,15 +51,17 @@ mod tests;
 pub use directory::{DirectoryDraft, INVITATION_TTL, ProofTerms, Statement};
 pub use directory::{Provision, Provisioned, ProvisionedKind};
 pub use error::AccessError;
-pub use first_start::{FirstStart, prepare, prepare_joined};
-pub use grants::{CodeTerms, GrantTokens, RegisteredClient, is_access_token};
+pub use first_start::{FirstStart, prepare, prepare_joined, request_new_key};
+pub use grants::{AuthenticatedClient, CodeTerms, GrantTokens, NewGrant, RegisteredClient, is_access_token};
 pub use messages::{AccessHandle, AccessMessage};
+pub use restore_filter::RestoreFilter;
 pub use restored::{RenamedKey, keys_of_other_nodes, removal_of_node_keys, rename_duplicates};
 pub use session::{SESSION_AGE_MAX, SESSION_IDLE_MAX};
 pub use state::{LOGIN_CODE_TTL, LOGIN_CODES_MAX};
 pub use storage::TREES;
 pub use view::{AccessCounts, AccessView};
 
+use own_keys::KeyKind;
 use session::SessionOwner;
 use state::{AccessState, Expired, KeyRecord};
 use storage::AccessTrees;
@@ -144,6 +148,7 @@ impl Actor for Access {
             AccessMessage::RotateKey { id, overlap, reply } => {
                 reply.send(self.rotate_key(id, overlap).await);
             }
+            AccessMessage::TakeOverKey { id, by, reply } => reply.send(self.take_over_key(id, &by).await),
             AccessMessage::RevokeKeysOfNode { node, reply } => {
                 reply.send(self.revoke_keys_of_node(&node).await);
             }
@@ -198,7 +203,7 @@ impl Access {
         let token = Token::generate(TokenKind::Key)?;
         let info = self
             .change(|access, batch| {
-                let key = access.key_made_by(&new, &by, &token)?;
+                let key = access.key_made_by(&new, KeyKind::Plain, &by, &token)?;
                 access.put_new_key(batch, &key)
             })
             .await?;
@@ -206,10 +211,16 @@ impl Access {
     }
 
     /// The record of a new key, if the principal may create it.
-    fn key_made_by(&self, new: &NewKey, by: &Principal, token: &Token) -> Result<KeyRecord, AccessError> {
+    fn key_made_by(
+        &self,
+        new: &NewKey,
+        kind: KeyKind,
+        by: &Principal,
+        token: &Token,
+    ) -> Result<KeyRecord, AccessError> {
         let mut new = match by.may(Role::Admin) {
             true => new.clone(),
-            false => self.state.own_key(new, by, &self.policy.load())?,
+            false => self.state.own_key(new, kind, by, &self.policy.load())?,
         };
         if new.for_caller && new.user.is_none() {
             let user = by.user.and_then(|id| self.state.directory().user(id));
@@ -220,6 +231,9 @@ impl Access {
             key.acts_for = Some(by.acts_for.unwrap_or(self.state.key_of(by)?));
         }
         key.is_self_made = !by.may(Role::Admin);
+        let creator = by.key_id.and_then(|id| self.state.key(id));
+        key.sees_claims =
+            key.user.is_some() && (!key.is_self_made || creator.is_none_or(|creator| creator.sees_claims));
         key.sponsor = self.state.sponsor_of(&key, by);
         Ok(key)
     }

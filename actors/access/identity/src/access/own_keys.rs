@@ -1,7 +1,7 @@
 //! Keys that users create for themselves. Pure.
 
-use troupe_policy::Policy;
-use troupe_protocol::access::{NewKey, Principal};
+use troupe_policy::{Caller, CallerUse, Policy};
+use troupe_protocol::access::{NewKey, Principal, RuleCaller, RuleEffect};
 
 use super::AccessError;
 use super::state::AccessState;
@@ -9,11 +9,20 @@ use super::state::AccessState;
 /// The most keys of a user who creates another one. Administrators may create more for the user.
 pub const OWN_KEYS_MAX: usize = 50;
 
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum KeyKind {
+    /// Its creator chooses its name and role.
+    Plain,
+    /// Rules judge it as its creator.
+    Grant,
+}
+
 impl AccessState {
     /// Checks a key that a principal other than an administrator creates. The key belongs to the principal's user, and has no more rights.
     pub(super) fn own_key(
         &self,
         new: &NewKey,
+        kind: KeyKind,
         by: &Principal,
         policy: &Policy,
     ) -> Result<NewKey, AccessError> {
@@ -38,14 +47,78 @@ impl AccessState {
                 "you have reached the limit of {OWN_KEYS_MAX} API keys; revoke unused keys"
             ));
         }
-        policy
-            .check_own_key(&policy.caller(by), new)
-            .map_err(AccessError::OwnKey)?;
+        let caller = policy.caller(by);
+        check_creator(policy, &caller, new).map_err(AccessError::OwnKey)?;
+        if kind == KeyKind::Plain {
+            check_name_and_role(policy, &caller, new).map_err(AccessError::OwnKey)?;
+        }
         Ok(NewKey {
             user: Some(user.name.clone()),
             ..new.clone()
         })
     }
+}
+
+fn is_named(policy: &Policy, caller: &RuleCaller) -> bool {
+    policy
+        .rules()
+        .any(|rule| rule.definition.named().any(|named| named == caller))
+}
+
+/// A new key must not lift what restricts only the credential of its creator.
+fn check_creator(policy: &Policy, caller: &Caller<'_>, new: &NewKey) -> Result<(), String> {
+    if new.scope.scim {
+        return Err("only administrators can create API keys for SCIM".to_owned());
+    }
+    if caller.has_unstored_claims() && policy.caller_use(|_| true) >= CallerUse::Claims {
+        return Err("access rules need your current claims; sign out, and sign in again".to_owned());
+    }
+    let Some(key) = caller.key() else {
+        return Ok(());
+    };
+    if !key.scope.is_everything() || is_named(policy, &RuleCaller::Key(key.name.clone())) {
+        return Err(format!(
+            "the API key `{}` is restricted and cannot manage other keys. Sign in to the web UI, or use another key",
+            key.name
+        ));
+    }
+    if let Some(end) = key.expires_at
+        && new.expires_at.is_none_or(|expires_at| expires_at > end)
+    {
+        return Err(format!(
+            "`expires_at` must be {end} or earlier, because your API key expires then"
+        ));
+    }
+    Ok(())
+}
+
+/// A new key must not gain by the name or role that its creator has chosen.
+fn check_name_and_role(policy: &Policy, caller: &Caller<'_>, new: &NewKey) -> Result<(), String> {
+    if is_named(policy, &RuleCaller::Key(new.name.clone())) {
+        return Err(format!(
+            "an access rule applies to keys with the name `{}`; choose another name",
+            new.name
+        ));
+    }
+    let own_role = caller.principal.role;
+    let user_role = caller.user().map_or(own_role, |user| user.role);
+    let role = new.role.min(user_role);
+    let named = RuleCaller::Role(role);
+    let gains = policy.rules().any(|rule| {
+        rule.definition.effect != RuleEffect::Deny && rule.definition.named().any(|other| *other == named)
+    });
+    let escapes = own_role != user_role && is_named(policy, &RuleCaller::Role(own_role));
+    if role != own_role && (gains || escapes) {
+        return Err(format!(
+            "`role` must be `{own_role}`, your own role, because access rules depend on the role"
+        ));
+    }
+    // The condition of an owner binds the new key at the owner's server instead.
+    if policy.caller_use(|rule| !rule.is_of_owner) == CallerUse::Credential {
+        let reason = "only administrators can create API keys, because the condition of an access rule depends on the caller";
+        return Err(reason.to_owned());
+    }
+    Ok(())
 }
 
 #[cfg(test)]
@@ -117,7 +190,7 @@ mod tests {
             let policy = Policy::new(self.state.take_policy().unwrap());
             let mut new = NewKey::new("phone", Role::Operator);
             change(&mut new);
-            self.state.own_key(&new, &self.principal, &policy)
+            self.state.own_key(&new, KeyKind::Plain, &self.principal, &policy)
         }
     }
 
@@ -164,7 +237,12 @@ mod tests {
             "the rule would be about the new key"
         );
         assert!(by("role:operator").creates(|_| {}).is_ok());
-        assert!(by("role:operator").creates(|new| new.role = Role::User).is_err());
+        assert!(by("role:operator").creates(|new| new.role = Role::User).is_ok());
+        let allowing = Ada::new(|_| {}).with_rule(|rule| {
+            rule.effect = RuleEffect::Allow;
+            rule.callers = vec![RuleCaller::Role(Role::User)];
+        });
+        assert!(allowing.creates(|new| new.role = Role::User).is_err());
         let condition =
             |text: &str| Ada::new(|_| {}).with_rule(|rule| rule.condition = Some(text.to_owned()));
         assert!(condition("arguments.amount > 1").creates(|_| {}).is_ok());

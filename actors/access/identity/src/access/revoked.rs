@@ -6,7 +6,8 @@ use std::cmp::Reverse;
 use std::collections::HashSet;
 
 use serde::{Deserialize, Serialize};
-use troupe_protocol::access::{KeyId, KeyInfo, RevokedKey};
+use troupe_policy::data_owner::{DataOwner, LocalErasure, Step, failed};
+use troupe_protocol::access::{KeyId, KeyInfo, Principal, RevokedKey, Role, UserId};
 use troupe_store::{Change, StoreError};
 
 use super::view::{AccessView, hash_presented};
@@ -20,6 +21,8 @@ const SECRETS_MAX: usize = 1_000;
 pub(super) struct FormerSecret {
     id: KeyId,
     key: RevokedKey,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    user_id: Option<UserId>,
 }
 
 impl Access {
@@ -33,7 +36,8 @@ impl Access {
                 user,
                 revoked_at,
             };
-            changes.push(Change::Put(hash.to_hex(), FormerSecret { id, key }));
+            let user_id = before.current_key(&hash).and_then(|record| record.user);
+            changes.push(Change::Put(hash.to_hex(), FormerSecret { id, key, user_id }));
         }
         self.kept.former_secrets.batch(changes).await
     }
@@ -86,6 +90,20 @@ impl AccessHandle {
         secrets.into_iter().map(|(_, secret)| secret.key).collect()
     }
 
+    /// Whose secret or access token this is, although it no longer works. Only for the audit log. Reads local state.
+    pub fn refused_holder(&self, presented: &str) -> Option<Principal> {
+        let mut hash = hash_presented(presented)?;
+        let view = self.view.load();
+        if let Some(token) = view.tokens.load().get(&hash) {
+            hash = token.key_hash;
+        }
+        if let Some(key) = view.current_key(&hash) {
+            return Some(Principal::of_user(key.name, Role::User, key.user?));
+        }
+        let former = self.kept.former_secrets.get(&hash.to_hex()).ok()??;
+        Some(Principal::of_user(former.key.name, Role::User, former.user_id?))
+    }
+
     /// The name of the key with this secret, also if the secret no longer works. Not for the caller's eyes. Reads local state.
     pub fn key_name(&self, presented: &str) -> Option<String> {
         let hash = hash_presented(presented)?;
@@ -94,5 +112,25 @@ impl AccessHandle {
         }
         let former = self.kept.former_secrets.get(&hash.to_hex()).ok()??;
         Some(former.key.name)
+    }
+}
+
+impl DataOwner for AccessHandle {
+    fn erase_local<'a>(&'a self, local: &'a LocalErasure) -> Step<'a, bool> {
+        Box::pin(async {
+            let mut removals = Vec::new();
+            for (hash, secret) in self.kept.former_secrets.scan_prefix("").flatten() {
+                let is_theirs = match (secret.user_id, &secret.key.user) {
+                    (Some(user), _) => local.erasure.covers(user),
+                    (None, Some(name)) => local.erasure.had_name(name, secret.key.revoked_at),
+                    (None, None) => false,
+                };
+                if is_theirs {
+                    removals.push(Change::Remove(hash));
+                }
+            }
+            self.kept.former_secrets.batch(removals).await.map_err(failed)?;
+            Ok(true)
+        })
     }
 }

@@ -1,24 +1,24 @@
 //! Keys, login codes and sessions, and which changes are possible. Pure: a change takes effect when the written records are read back.
 
+mod key_record;
 mod sessions;
 
 use std::collections::{BTreeMap, HashMap, HashSet};
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
-use troupe_policy::{KeyFacts, PolicyRecords};
-use troupe_protocol::access::{
-    ClientFit, Grant, KeyId, KeyInfo, KeyScope, NewKey, Principal, Role, ToolsShown, User, UserId,
-};
+use troupe_policy::PolicyRecords;
+use troupe_protocol::access::{KeyId, KeyScope, NewKey, Principal, Role, User, UserId};
 use troupe_protocol::cluster::NodeName;
 use troupe_protocol::time::Timestamp;
 use ulid::Ulid;
+
+pub(super) use key_record::KeyRecord;
 
 use super::AccessError;
 use super::directory::Directory;
 use super::first_start::is_of_joined;
 use super::grants::Grants;
-use super::rotation::OldSecret;
 use super::session::{SessionOwner, SessionRecord};
 use super::token::{Token, TokenHash};
 use super::view::{AccessView, ShownKey, ShownSession};
@@ -33,85 +33,6 @@ pub(super) const KEY_NAME_CHARS_MAX: usize = 64;
 const KEY_NAME_MARKS: &str = " ._-@/+'’&,()!#";
 /// A session's last use is stored when the stored time is older than this: rarely, because each write involves all nodes.
 const SESSION_WRITE_AFTER_MS: i64 = 60 * 60 * 1000;
-
-/// A stored key.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub(super) struct KeyRecord {
-    pub id: KeyId,
-    pub name: String,
-    pub role: Role,
-    #[serde(default)]
-    pub tools: ToolsShown,
-    #[serde(default, skip_serializing_if = "ClientFit::is_default")]
-    pub client: ClientFit,
-    /// For a key without an owner: the key whose data it shares.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub acts_for: Option<KeyId>,
-    pub hash: TokenHash,
-    pub hint: String,
-    pub created_at: Timestamp,
-    pub created_by: String,
-    /// The owner, if the key has one.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub user: Option<UserId>,
-    /// For a key without an owner: the user with an account on whose role the key depends.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub sponsor: Option<UserId>,
-    /// Whether its user created the key, and not an administrator.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub is_self_made: bool,
-    #[serde(default, skip_serializing_if = "KeyScope::is_everything")]
-    pub scope: KeyScope,
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub expires_at: Option<Timestamp>,
-    /// After a rotation.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub old_secret: Option<OldSecret>,
-    /// For a key that an MCP client holds through OAuth tokens. Its own secret was never shown.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub grant: Option<Grant>,
-    /// At this node, if known. Only earlier releases stored the time here.
-    #[serde(default, skip_serializing)]
-    pub last_used_at: Option<Timestamp>,
-}
-
-impl KeyRecord {
-    /// The principal of a key without an owner.
-    pub(super) fn principal(&self) -> Principal {
-        Principal {
-            client: self.client.clone(),
-            acts_for: self.acts_for,
-            is_restricted: !self.scope.is_everything(),
-            ..Principal::of_key(self.name.clone(), self.role, self.id).shown(self.tools)
-        }
-    }
-
-    pub(super) fn has_expired(&self, now: Timestamp) -> bool {
-        self.expires_at.is_some_and(|end| end <= now)
-    }
-
-    /// As lists show the key; `user` is the owner's name.
-    pub(super) fn info(&self, user: Option<String>) -> KeyInfo {
-        KeyInfo {
-            user,
-            is_user_deactivated: false,
-            sponsor: self.sponsor,
-            scope: self.scope.clone(),
-            expires_at: self.expires_at,
-            old_secret_expires_at: self.old_secret.as_ref().map(|old| old.expires_at),
-            grant: self.grant.clone(),
-            id: self.id,
-            name: self.name.clone(),
-            role: self.role,
-            tools: self.tools,
-            client: self.client.clone(),
-            hint: self.hint.clone(),
-            created_at: self.created_at,
-            created_by: self.created_by.clone(),
-            last_used_at: self.last_used_at,
-        }
-    }
-}
 
 /// A stored login code.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -189,7 +110,7 @@ impl AccessState {
         &mut self.directory
     }
 
-    /// The same for proofs, on which the policy does not depend.
+    /// The same for a change on which the policy may not depend.
     pub(super) fn directory_for_proofs(&mut self) -> &mut Directory {
         &mut self.directory
     }
@@ -199,20 +120,12 @@ impl AccessState {
         if !std::mem::take(&mut self.has_new_policy) {
             return None;
         }
-        let keys = self.keys.values().map(|key| KeyFacts {
-            id: key.id,
-            name: key.name.clone(),
-            role: key.role,
-            user: key.user,
-            scope: key.scope.clone(),
-            expires_at: key.expires_at,
-            is_self_made: key.is_self_made,
-        });
         Some(PolicyRecords {
             rules: self.directory.rules.values().cloned().collect(),
             users: self.directory.users.values().cloned().collect(),
             groups: self.directory.groups.values().cloned().collect(),
-            keys: keys.collect(),
+            keys: self.keys.values().map(KeyRecord::facts).collect(),
+            people: self.directory.people(),
             default: self.directory.default.clone(),
         })
     }
@@ -368,6 +281,8 @@ impl AccessState {
             expires_at: new.expires_at,
             old_secret: None,
             grant: None,
+            consent: None,
+            sees_claims: false,
             last_used_at: None,
         })
     }

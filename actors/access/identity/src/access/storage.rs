@@ -9,6 +9,7 @@ use troupe_protocol::capacity::Capacity;
 use troupe_protocol::cluster::NodeName;
 use troupe_protocol::time::Timestamp;
 use troupe_runtime::Deadline;
+use troupe_store::life_cycle::{Audit, AuditedKind, LifeCycle, PersonalData, Restore};
 use troupe_store::replicated::WRITE_WITHIN;
 use troupe_store::{
     Change, RecordBatch, ReplicatedTree, Store, StoreError, TreeChange, TreeFeed, TypedTree, WriteError,
@@ -40,7 +41,7 @@ pub const TREES: &[&str] = &{
         proofs,
     ]
 };
-const KEYS_TREE: &str = "keys";
+pub(super) const KEYS_TREE: &str = "keys";
 /// The key that has a name, so that two nodes cannot create keys of the same name. Keys of early releases have no record here.
 const NAMES_TREE: &str = "key_names";
 const SESSIONS_TREE: &str = "sessions";
@@ -58,6 +59,25 @@ const NAMES_FREED_AT_ONCE: usize = 256;
 const RULES_CHANGED_BYTES: usize = 64 * 1024;
 /// Short, because requests with guessed login codes wait, too.
 const LINEARIZE_WITHIN: Duration = Duration::from_millis(500);
+
+const KEYS_LIFE_CYCLE: LifeCycle = LifeCycle::new(
+    Restore::Replace,
+    PersonalData::ErasedByOwner,
+    Audit::Changes(&[AuditedKind {
+        prefix: "",
+        fields: Some(""),
+        actions: ["key.create", "key.change", "key.revoke"],
+    }]),
+);
+const NAMES_LIFE_CYCLE: LifeCycle =
+    LifeCycle::new(Restore::Replace, PersonalData::ErasedByOwner, Audit::None);
+/// A session that has ended must not go on.
+const SESSIONS_LIFE_CYCLE: LifeCycle =
+    LifeCycle::new(Restore::Keep, PersonalData::ErasedByOwner, Audit::None);
+/// A code that was used must not work again.
+const CODES_LIFE_CYCLE: LifeCycle = LifeCycle::new(Restore::Keep, PersonalData::ErasedByOwner, Audit::None);
+/// After a restore, used refresh tokens would work again, and the current ones would end their grants.
+const TOKENS_LIFE_CYCLE: LifeCycle = LifeCycle::new(Restore::Keep, PersonalData::ErasedByOwner, Audit::None);
 
 /// The trees. Cheap to clone.
 #[derive(Clone)]
@@ -80,13 +100,13 @@ impl AccessTrees {
     pub fn open(store: &Store) -> Result<Self, StoreError> {
         Ok(Self {
             store: store.clone(),
-            keys: store.replicated(KEYS_TREE, SCHEMA),
-            names: store.replicated(NAMES_TREE, SCHEMA),
-            sessions: store.replicated(SESSIONS_TREE, SCHEMA),
-            codes: store.replicated(CODES_TREE, SCHEMA),
-            usage: store.tree(USAGE_TREE, SCHEMA)?,
-            former_secrets: store.tree(FORMER_SECRETS_TREE, SCHEMA)?,
-            tokens: store.replicated(TOKENS_TREE, SCHEMA),
+            keys: store.replicated(KEYS_TREE, SCHEMA, KEYS_LIFE_CYCLE),
+            names: store.replicated(NAMES_TREE, SCHEMA, NAMES_LIFE_CYCLE),
+            sessions: store.replicated(SESSIONS_TREE, SCHEMA, SESSIONS_LIFE_CYCLE),
+            codes: store.replicated(CODES_TREE, SCHEMA, CODES_LIFE_CYCLE),
+            usage: store.tree(USAGE_TREE, SCHEMA, PersonalData::ErasedByOwner)?,
+            former_secrets: store.tree(FORMER_SECRETS_TREE, SCHEMA, PersonalData::ErasedByOwner)?,
+            tokens: store.replicated(TOKENS_TREE, SCHEMA, TOKENS_LIFE_CYCLE),
             clients: ClientTree::open(store),
             directory: DirectoryTrees::open(store),
             capacity: Capacity::DEFAULT,
@@ -169,7 +189,16 @@ impl AccessTrees {
                         state.grants.take(id, self.tokens.get(key)?);
                     }
                 }
-                PROOFS_TREE => self.directory.take(tree, key, state.directory_for_proofs())?,
+                PROOFS_TREE => {
+                    // Most proofs only get a later time, which needs no new policy.
+                    let facts =
+                        |state: &AccessState| Some(state.directory().proofs.get(&key.parse().ok()?)?.facts());
+                    let before = facts(state);
+                    self.directory.take(tree, key, state.directory_for_proofs())?;
+                    if facts(state) != before {
+                        state.directory_mut();
+                    }
+                }
                 _ => self.directory.take(tree, key, state.directory_mut())?,
             }
         }

@@ -14,6 +14,7 @@ use troupe_protocol::access::{
 };
 use troupe_protocol::error::{Code, Coded};
 use troupe_runtime::{Root, SystemConfig, testkit};
+use troupe_store::life_cycle::LifeCycle;
 
 use super::*;
 
@@ -67,7 +68,7 @@ async fn a_first_start_that_was_cut_off_keeps_its_key() {
 async fn a_node_that_takes_a_cluster_for_new_makes_no_key_and_leaves_no_file() {
     let folder = tempfile::tempdir().unwrap();
     let store = Store::open(folder.path()).unwrap();
-    let names = store.replicated::<KeyId>("key_names", 1);
+    let names = store.replicated::<KeyId>("key_names", 1, LifeCycle::TEST);
     names
         .put("admin", &KeyId::from_ulid(ulid::Ulid::generate()))
         .await
@@ -244,7 +245,7 @@ async fn restore_key(store: &Store, name: &str) -> SecretString {
     let new = NewKey::new(name, Role::Admin);
     let by = Principal::node().name;
     let key = AccessState::default().new_key(&new, &by, &token, now()).unwrap();
-    let keys = store.replicated::<state::KeyRecord>("keys", 1);
+    let keys = store.replicated::<state::KeyRecord>("keys", 1, LifeCycle::TEST);
     keys.put(&key.id.to_string(), &key).await.unwrap();
     token.into_secret()
 }
@@ -264,7 +265,7 @@ async fn a_restored_key_is_shown_and_revoked_under_its_new_name() {
     let session = access.open_session(&principal).await.unwrap();
 
     // A backup may give the new name to a key that has another name here.
-    let names = store.replicated::<KeyId>("key_names", 1);
+    let names = store.replicated::<KeyId>("key_names", 1, LifeCycle::TEST);
     names.put("admin-restored", &access.list()[0].id).await.unwrap();
 
     let renamed = rename_duplicates(&store).await.unwrap();
@@ -289,8 +290,8 @@ async fn rules_go_on_applying_to_restored_keys_and_users_with_new_names() {
     let store = Store::open(folder.path()).unwrap();
     prepare(&store, Default::default()).await.unwrap();
     restore_key(&store, "admin").await;
-    let users = store.replicated::<User>("users", 1);
-    let user_names = store.replicated::<UserId>("user_names", 1);
+    let users = store.replicated::<User>("users", 1, LifeCycle::TEST);
+    let user_names = store.replicated::<UserId>("user_names", 1, LifeCycle::TEST);
     let [kept, restored] = [1, 2].map(|number| User {
         id: UserId::from_ulid(ulid::Ulid(number)),
         name: "ada".to_owned(),
@@ -317,7 +318,7 @@ async fn rules_go_on_applying_to_restored_keys_and_users_with_new_names() {
         created_by: "node".to_owned(),
         is_of_owner: false,
     };
-    let rules = store.replicated::<AccessRule>("access_rules", 1);
+    let rules = store.replicated::<AccessRule>("access_rules", 1, LifeCycle::TEST);
     let rule_id = rule.id.to_string();
     rules.put(&rule_id, &rule).await.unwrap();
 

@@ -230,6 +230,11 @@ impl AccessView {
         missing.map(|(hash, key)| (*hash, key.info())).collect()
     }
 
+    pub(super) fn principal_of_key(&self, id: KeyId) -> Option<Principal> {
+        let entry = self.keys.values().find(|entry| entry.record.id == id)?;
+        entry.principal.as_deref().cloned()
+    }
+
     pub(super) fn has_key(&self, id: KeyId) -> bool {
         self.keys.values().any(|entry| entry.record.id == id)
     }
@@ -273,6 +278,7 @@ impl KeyEntry {
             == (record.id, &record.name, record.role, record.tools)
             && (shown.hash, &shown.old_secret) == (record.hash, &record.old_secret)
             && (&shown.scope, shown.expires_at) == (&record.scope, record.expires_at)
+            && shown.sponsor == record.sponsor
             && (self.principal.as_deref(), &self.user) == (new.principal.as_ref(), &new.user)
     }
 

@@ -104,14 +104,19 @@ impl Documents {
             .acquire()
             .await
             .map_err(|error| not_fetched(url, error))?;
-        let addresses = self.addresses(url).await?;
+        // Without addresses, only a configured proxy can take the request. It then decides which hosts are allowed.
+        let (addresses, unresolved) = match self.addresses(url).await {
+            Err(error @ ClientError::Unreachable { .. }) => (Vec::new(), Some(error)),
+            addresses => (addresses?, None),
+        };
         let client = http_client::for_checked(url, &addresses).map_err(|reason| not_fetched(url, reason))?;
         let response = client
             .get(url.clone())
             .header(ACCEPT, "application/json")
             .send()
             .await;
-        let response = response.map_err(|error| not_fetched(url, in_words(&error)))?;
+        let response =
+            response.map_err(|error| unresolved.unwrap_or_else(|| not_fetched(url, in_words(&error))))?;
         if response.status() != StatusCode::OK {
             return Err(not_fetched(url, format!("HTTP {}", response.status())));
         }
@@ -120,7 +125,7 @@ impl Documents {
         Ok((body.map_err(|error| not_fetched(url, error))?, fresh_for))
     }
 
-    /// The addresses of the URL's host, if all are allowed. A name that only a proxy can resolve is refused.
+    /// The addresses of the URL's host, if all are allowed.
     async fn addresses(&self, url: &Url) -> Result<Vec<SocketAddr>, ClientError> {
         let host = url.host_str().unwrap_or_default();
         let port = url.port_or_known_default().unwrap_or_default();

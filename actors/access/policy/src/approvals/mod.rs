@@ -29,6 +29,7 @@ use troupe_protocol::access::{Principal, Role};
 use troupe_protocol::call_approval::{ApprovalId, CallApproval, CallApprovalDecision};
 use troupe_protocol::server::ServerName;
 use troupe_runtime::Deadline;
+use troupe_store::life_cycle::{Audit, LifeCycle, PersonalData, Restore};
 use troupe_store::replicated::WRITE_WITHIN;
 use troupe_store::{RecordBatch, ReplicatedTree, Store, StoreError, TreeFeed, Versioned, WriteError};
 
@@ -46,9 +47,13 @@ const SCHEMA_VERSION: u16 = 1;
 /// The most attempts at a decision while the record changes.
 const ATTEMPTS_MAX: usize = 5;
 
+/// An approval that was used must not come back.
+const LIFE_CYCLE: LifeCycle =
+    LifeCycle::new(Restore::Keep, PersonalData::OfIdentity("/identity"), Audit::None);
+
 /// Opens the trees of this family, for the list of all trees.
 pub fn open_trees(store: &Store) {
-    store.replicated::<ApprovalRecord>(TREE, SCHEMA_VERSION);
+    store.replicated::<ApprovalRecord>(TREE, SCHEMA_VERSION, LIFE_CYCLE);
 }
 
 /// Asks for approvals, lists and decides them. Cheap to clone.
@@ -83,7 +88,7 @@ impl ApprovalsHandle {
     ) -> Self {
         let context = ApprovalsContext {
             store: store.clone(),
-            records: store.replicated(TREE, SCHEMA_VERSION),
+            records: store.replicated(TREE, SCHEMA_VERSION, LIFE_CYCLE),
             policy,
             audit,
             guards,

@@ -177,6 +177,9 @@ fn records_of(rules: &[AccessRule]) -> PolicyRecords {
         scope: KeyScope::default(),
         expires_at: None,
         is_self_made: false,
+        sees_claims: false,
+        grant: None,
+        consent: None,
     };
     PolicyRecords {
         rules: rules.to_vec(),

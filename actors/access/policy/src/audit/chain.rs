@@ -6,6 +6,7 @@ use std::time::Duration;
 use troupe_cluster::ClusterHandle;
 use troupe_protocol::access::{AuditEvent, AuditId};
 use troupe_runtime::Deadline;
+use troupe_store::life_cycle::{Audit, LifeCycle, PersonalData, Restore};
 use troupe_store::replicated::{Addition, WRITE_WITHIN};
 use troupe_store::{RecordBatch, ReplicatedTree, Store, StoreError, WriteError};
 use ulid::Ulid;
@@ -24,10 +25,14 @@ const ENTRIES_BYTES_MAX: usize = 64 * 1024;
 const ERASURE_BYTES: usize = 90;
 const REMOVED_AT_ONCE_MAX: usize = 1_000;
 
+const CHAIN_LIFE_CYCLE: LifeCycle = LifeCycle::new(Restore::Merge, PersonalData::ErasedByOwner, Audit::None);
+/// The entry of a restore links the backup's entries to those of this cluster.
+const HEAD_LIFE_CYCLE: LifeCycle = LifeCycle::new(Restore::Keep, PersonalData::None, Audit::None);
+
 pub(super) fn trees(store: &Store) -> (ReplicatedTree<ChainRecord>, ReplicatedTree<ChainHead>) {
     (
-        store.replicated(CHAIN_TREE, SCHEMA),
-        store.replicated(HEAD_TREE, SCHEMA),
+        store.replicated(CHAIN_TREE, SCHEMA, CHAIN_LIFE_CYCLE),
+        store.replicated(HEAD_TREE, SCHEMA, HEAD_LIFE_CYCLE),
     )
 }
 

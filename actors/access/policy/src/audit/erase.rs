@@ -45,7 +45,12 @@ impl PastUsers {
                     self.linked.push((person.id, account.id));
                 }
             }
-            "key.revoke" => {
+            "key.revoke"
+                if event
+                    .changes
+                    .iter()
+                    .any(|change| change.field.starts_with("scope")) =>
+            {
                 let key: Option<KeyId> = former("id").and_then(|id| serde_json::from_value(id).ok());
                 self.keys.extend(key.map(|key| (person.id, key)));
             }
@@ -180,8 +185,11 @@ fn erase_entry(entry: &mut Entry, at: Timestamp, erasure: &Erasure) {
             .retain(|(field, ..)| KEPT_FIELDS.contains(&field.as_str()));
     }
     erase_callers(&mut entry.subject, at, erasure);
-    for (_, from, to) in &mut entry.changes {
+    for (field, from, to) in &mut entry.changes {
         for text in from.iter_mut().chain(to) {
+            if field == "user" && erasure.had_name(text.trim_matches('"'), at) {
+                *text = Value::from(erasure.pseudonym()).to_string();
+            }
             erase_callers(text, at, erasure);
         }
     }
@@ -197,7 +205,7 @@ fn erase_callers(text: &mut String, at: Timestamp, erasure: &Erasure) {
         let mut parts = text.split(&caller);
         let mut replaced = parts.next().unwrap_or_default().to_owned();
         for part in parts {
-            let is_whole = part.is_empty() || part.starts_with([' ', ',', '"', ')']);
+            let is_whole = part.is_empty() || part.starts_with([' ', ',', ':', '"', ')']);
             replaced.push_str("user:");
             replaced.push_str(&if is_whole {
                 erasure.pseudonym()

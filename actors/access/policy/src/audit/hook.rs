@@ -6,7 +6,7 @@ use troupe_store::replicated::{Addition, Replacement, WriteHook};
 use troupe_store::{RecordChange, WriteError};
 
 use super::act::Act;
-use super::kinds::{entries_of, kind_of};
+use super::kinds::entries_of;
 use super::record::Entry;
 use super::tallies::OWN_ENTRIES_PER_DAY_MAX;
 use super::{AuditHandle, NewAuditEvent};
@@ -26,7 +26,11 @@ const SELF_SERVICE: [&str; 3] = ["key.create", "key.rotate", "account.connect"];
 
 impl WriteHook for AuditHandle {
     fn watches(&self, change: &RecordChange) -> bool {
-        kind_of(change).is_some()
+        self.chain()
+            .store
+            .life_cycles()
+            .audited_kind(&change.tree, &change.key)
+            .is_some()
     }
 
     fn prepare(&self, replacements: &[Replacement]) -> Result<Addition, WriteError> {
@@ -36,7 +40,9 @@ impl WriteHook for AuditHandle {
             None => NewAuditEvent::new(&Principal::node(), "", ""),
         };
         let mut entries = Vec::new();
-        for entry in entries_of(replacements, |id| self.name_of(id)) {
+        for entry in entries_of(self.chain().store.life_cycles(), replacements, |id| {
+            self.name_of(id)
+        }) {
             entries.push(as_requested(entry, &request.action));
         }
         if entries.is_empty() {

@@ -1,4 +1,4 @@
-//! The audited records, and the entry for a change of one. Pure.
+//! The entry for a change of an audited record. Pure.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -8,7 +8,9 @@ use troupe_protocol::access::{AccessRule, AuditPerson, UserId};
 use troupe_protocol::difference::field_changes;
 use troupe_protocol::text::{PRIVATE, shortened};
 use troupe_secrets::sensitive::without_credentials;
+use troupe_secrets::vault::{ACCOUNT_KEYS, VAULT_TREE};
 use troupe_store::RecordChange;
+use troupe_store::life_cycle::LifeCycles;
 use troupe_store::replicated::Replacement;
 use ulid::Ulid;
 
@@ -19,46 +21,16 @@ const FIELD_CHARS_MAX: usize = 200;
 const SUBJECT_CHARS_MAX: usize = 2_000;
 const CHANGES_BYTES_MAX: usize = 40 * 1024;
 
-/// A kind of object: tree, prefix of the keys, JSON pointer to the fields, and the actions that add, change and remove an object.
-type Kind = (&'static str, &'static str, &'static str, [&'static str; 3]);
-
-/// Points to nothing.
-const NO_FIELDS: &str = "/-";
-const ACCOUNTS: &str = "secret/mine/of/";
 const COLLECTIONS: &str = "document_collections";
 const SERVERS: &str = "server/";
 const VERSIONS: &str = "version/";
 /// The record that names the key of the secrets.
 const VAULT_KEY: &str = "meta";
 
-/// The first match counts.
-#[rustfmt::skip]
-const KINDS: &[Kind] = &[
-    ("access_default", "", "", ["access.default"; 3]),
-    ("access_rules", "", "", ["access.add", "access.add", "access.remove"]),
-    ("barred_accounts", "", NO_FIELDS, ["account.bar", "account.bar", "account.admit"]),
-    ("catalogs", "", "/source", ["catalog.add", "catalog.add", "catalog.remove"]),
-    (COLLECTIONS, "", "", ["collection.change", "collection.change", "collection.remove"]),
-    ("groups", "", "", ["group.put", "group.put", "group.remove"]),
-    ("guards", "", "/definition", ["guard.set", "guard.set", "guard.remove"]),
-    ("keys", "", "", ["key.create", "key.change", "key.revoke"]),
-    ("language_model", "", "", ["language_model.add", "language_model.add", "language_model.remove"]),
-    ("language_model_settings", "", "", ["language_model.change"; 3]),
-    ("limits", "", "/definition", ["limit.set", "limit.set", "limit.remove"]),
-    ("registry", SERVERS, "/server/operation", ["server.register", "server.change", "server.remove"]),
-    ("registry", VERSIONS, "/version/manifest", ["server.change"; 3]),
-    ("setup_expectations", "", "/definition", ["expectation.set", "expectation.set", "expectation.remove"]),
-    ("users", "", "", ["user.create", "user.change", "user.remove"]),
-    ("vault", VAULT_KEY, NO_FIELDS, ["secret.rotate_key"; 3]),
-    ("vault", ACCOUNTS, NO_FIELDS, ["account.connect", "account.connect", "account.disconnect"]),
-    ("vault", "secret/", NO_FIELDS, ["secret.put", "secret.put", "secret.remove"]),
-    ("virtual_servers", "", "/definition", ["virtual.put", "virtual.put", "virtual.remove"]),
-];
-
 /// Fields that no entry shows: bookkeeping, measurements, and what is derived from a key's secret.
 #[rustfmt::skip]
 const LEFT_OUT: &[&str] = &[
-    "id", "created_at", "created_by", "updated_at", "updated_by", "revision", "restarted_at", "former_names",
+    "id", "created_at", "created_by", "updated_at", "updated_by", "revision", "restarted_at", "former_names", "sees_claims",
     "load_ms", "reply_ms", "context_tokens",
     "hash", "hint", "old_secret",
 ];
@@ -74,19 +46,9 @@ const NAMED_CHANGES: [(&str, &str, &str, &str); 7] = [
     ("key.change", "secret", PRIVATE, "key.rotate"),
 ];
 
-/// The tree and the prefix of each kind.
-pub(super) fn places() -> impl Iterator<Item = (&'static str, &'static str)> {
-    KINDS.iter().map(|(tree, prefix, ..)| (*tree, *prefix))
-}
-
-pub(super) fn kind_of(change: &RecordChange) -> Option<&'static Kind> {
-    KINDS
-        .iter()
-        .find(|(tree, prefix, ..)| change.tree == *tree && change.key.starts_with(prefix))
-}
-
 /// The entries for the changes of one write, which are in the order of their keys. `name_of` returns the names of users.
 pub(super) fn entries_of(
+    declared: &LifeCycles,
     replacements: &[Replacement],
     name_of: impl Fn(UserId) -> Option<String>,
 ) -> Vec<Entry> {
@@ -99,9 +61,9 @@ pub(super) fn entries_of(
         let key = replacement.new.key.as_str();
         let entry = match renames.get(key) {
             None if formers.contains(key) => None,
-            None => entry_of(&replacement.former, &replacement.new, name_of),
-            Some(_) if key.starts_with(ACCOUNTS) => None,
-            Some(former) => entry_of(former, &replacement.new, name_of),
+            None => entry_of(declared, &replacement.former, &replacement.new, name_of),
+            Some(_) if key.starts_with(ACCOUNT_KEYS) => None,
+            Some(former) => entry_of(declared, former, &replacement.new, name_of),
         };
         let Some(entry) = entry else { continue };
         // A server is several records, and has one entry.
@@ -150,11 +112,11 @@ fn renames(replacements: &[Replacement]) -> BTreeMap<&str, &RecordChange> {
         {
             former_key = Some(format!("{SERVERS}{former_name}"));
             former_names.insert(name, former_name.to_owned());
-        } else if let Some(account) = new.key.strip_prefix(ACCOUNTS)
+        } else if let Some(account) = new.key.strip_prefix(ACCOUNT_KEYS)
             && let [owner, server, rest] = account.splitn(3, '/').collect::<Vec<_>>()[..]
             && let Some(former_name) = former_names.get(server)
         {
-            former_key = Some(format!("{ACCOUNTS}{owner}/{former_name}/{rest}"));
+            former_key = Some(format!("{ACCOUNT_KEYS}{owner}/{former_name}/{rest}"));
         }
         if let Some(former) = former_key.and_then(|key| removed.remove(key.as_str())) {
             renames.insert(new.key.as_str(), former);
@@ -165,11 +127,15 @@ fn renames(replacements: &[Replacement]) -> BTreeMap<&str, &RecordChange> {
 
 /// The entry for a change, unless no audited field changes.
 fn entry_of(
+    declared: &LifeCycles,
     former: &RecordChange,
     new: &RecordChange,
     name_of: impl Fn(UserId) -> Option<String>,
 ) -> Option<Entry> {
-    let &(tree, prefix, pointer, [add, change, remove]) = kind_of(new)?;
+    let tree = new.tree.as_str();
+    let kind = declared.audited_kind(tree, &new.key)?;
+    let prefix = kind.prefix;
+    let [add, change, remove] = kind.actions;
     if former == new {
         return None;
     }
@@ -178,7 +144,7 @@ fn entry_of(
     // An unreadable record exists, without fields.
     let former = former.value::<Value>().unwrap_or(Some(Value::Null));
     let new = new.value::<Value>().unwrap_or(Some(Value::Null));
-    let mut changes = changes_of(former.as_ref(), new.as_ref(), pointer);
+    let mut changes = changes_of(former.as_ref(), new.as_ref(), kind.fields);
     if former_name != name {
         let [from, to] = [former_name, name].map(|name| Some(Value::from(name).to_string()));
         changes.insert(0, ("name".to_owned(), from, to));
@@ -208,7 +174,7 @@ fn entry_of(
         (Some(former), None) => (remove, former),
         (Some(former), Some(new)) => {
             // The tokens of a login are renewed automatically.
-            let is_login = tree == "vault" && is_login(name, prefix);
+            let is_login = tree == VAULT_TREE && is_login(name, prefix);
             if !is_login && has_other_secret(former, new) {
                 let hidden = Some(PRIVATE.to_owned());
                 changes.push(("secret".to_owned(), hidden.clone(), hidden));
@@ -229,11 +195,11 @@ fn entry_of(
     let person = match tree {
         "users" | "barred_accounts" => name.parse().ok(),
         "keys" => record["user"].as_str().and_then(|id| id.parse().ok()),
-        _ if prefix == ACCOUNTS => owner_of_account(name),
+        _ if prefix == ACCOUNT_KEYS => owner_of_account(name),
         _ => None,
     };
-    // A restricted key owns its chats, which an erasure of its user must find.
-    if action == "key.revoke" && person.is_some() && record["scope"].is_object() {
+    // A restore must not bring the key back, and an erasure must find the chats of a restricted key.
+    if action == "key.revoke" {
         changes.push(("id".to_owned(), Some(Value::from(name).to_string()), None));
     }
     let subject = subject_of(action, name, record);
@@ -264,12 +230,12 @@ fn has_other_secret(former: &Value, new: &Value) -> bool {
 fn changes_of(
     former: Option<&Value>,
     new: Option<&Value>,
-    pointer: &str,
+    pointer: Option<&str>,
 ) -> Vec<(String, Option<String>, Option<String>)> {
     let is_change = former.is_some() && new.is_some();
     let fields_of = |record: Option<&Value>| {
         let mut fields = Map::new();
-        let object = record.and_then(|record| record.pointer(pointer)?.as_object());
+        let object = record.and_then(|record| record.pointer(pointer?)?.as_object());
         for (field, value) in object.into_iter().flatten() {
             // Of a whole object, the subject has the name, and empty lists say nothing.
             let is_idle = !is_change && (field == "name" || value.as_array().is_some_and(Vec::is_empty));
@@ -320,7 +286,7 @@ fn subject_of(action: &str, key: &str, record: &Value) -> String {
 /// Whether a secret is `OWNER/SERVER/login` of an account, or `server/SERVER/oauth/login`.
 fn is_login(name: &str, prefix: &str) -> bool {
     match name.split('/').collect::<Vec<_>>()[..] {
-        [_, _, "login"] => prefix == ACCOUNTS,
+        [_, _, "login"] => prefix == ACCOUNT_KEYS,
         ["server", _, "oauth", "login"] => true,
         _ => false,
     }

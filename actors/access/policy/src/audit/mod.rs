@@ -24,6 +24,7 @@ use serde_json::json;
 use troupe_cluster::ClusterHandle;
 use troupe_protocol::access::AuditEvent;
 use troupe_protocol::text::counted;
+use troupe_store::life_cycle::PersonalData;
 
 use troupe_runtime::{
     Actor, ActorError, ActorPath, ChildSpec, Context, Deadline, ExitReason, Mailbox, System,
@@ -43,17 +44,19 @@ mod restore;
 mod state;
 mod tallies;
 mod verify;
+mod withdrawals;
 
 #[cfg(test)]
 mod tests;
 
 pub use act::Act;
-pub use chain::{CHAIN_TREE, Chain, HEAD_TREE};
+pub use chain::{Chain, HEAD_TREE};
 pub use erase::PastUsers;
 pub use error::AuditError;
 pub use messages::{AuditHandle, AuditMessage, NewAuditEvent};
 pub use record::ChainHead;
-pub use restore::AuditedRecords;
+pub use restore::{AuditedRecords, BY_RESTORE};
+pub use withdrawals::Withdrawals;
 
 use messages::{Counters, REFUSAL};
 use state::AuditState;
@@ -89,7 +92,9 @@ impl Default for AuditSettings {
 /// Opens the trees of this family, for the list of all trees.
 pub fn open_trees(store: &Store) -> Result<(), StoreError> {
     chain::trees(store);
-    store.tree::<AuditEvent>(AUDIT_TREE, AUDIT_SCHEMA).map(drop)
+    store
+        .tree::<AuditEvent>(AUDIT_TREE, AUDIT_SCHEMA, PersonalData::ErasedByOwner)
+        .map(drop)
 }
 
 /// The handle, and how to start the actor. Changes reach the chain once the handle is the store's [hook](Store::set_hook).
@@ -103,7 +108,7 @@ pub fn actor(
     cluster: ClusterHandle,
     settings: AuditSettings,
 ) -> Result<(AuditHandle, ChildSpec), AuditError> {
-    let tree = store.tree::<AuditEvent>(AUDIT_TREE, AUDIT_SCHEMA)?;
+    let tree = store.tree::<AuditEvent>(AUDIT_TREE, AUDIT_SCHEMA, PersonalData::ErasedByOwner)?;
     let counters = Arc::new(Counters::default());
     counters.set_kept(AuditState::restore(settings.events_max, &tree)?.kept());
     let mailbox = Mailbox::new(system, path, MAILBOX_MESSAGES_MAX);
@@ -255,7 +260,7 @@ async fn write(
 /// # Errors
 /// When the store cannot be written.
 pub async fn record_offline(store: &Store, event: NewAuditEvent) -> Result<(), AuditError> {
-    let tree = store.tree::<AuditEvent>(AUDIT_TREE, AUDIT_SCHEMA)?;
+    let tree = store.tree::<AuditEvent>(AUDIT_TREE, AUDIT_SCHEMA, PersonalData::ErasedByOwner)?;
     let event = event.at(jiff::Timestamp::now().into());
     Ok(tree.put(&event.id.to_string(), &event).await?)
 }

@@ -5,13 +5,17 @@ use std::collections::{BTreeMap, BTreeSet};
 use troupe_protocol::access::Principal;
 use troupe_protocol::time::Timestamp;
 use troupe_runtime::Deadline;
+use troupe_store::life_cycle::Audit;
 use troupe_store::replicated::Replacement;
 use troupe_store::{RecordBatch, RecordChange, Store, StoreError, WriteError};
 
 use super::act::Act;
-use super::kinds::{entries_of, places};
+use super::kinds::entries_of;
 use super::record::ChainHead;
 use super::{AuditHandle, NewAuditEvent};
+
+/// Begins the detail of the entries that a restore has caused.
+pub const BY_RESTORE: &str = "by a restore";
 
 /// All audited records at one moment, by tree and key.
 pub struct AuditedRecords(BTreeMap<(String, String), RecordChange>);
@@ -23,8 +27,8 @@ impl AuditedRecords {
     /// When the store cannot read them.
     pub fn read(store: &Store) -> Result<Self, StoreError> {
         let mut all = RecordBatch::default();
-        for (tree, prefix) in places() {
-            for record in store.loose_records(tree, prefix)? {
+        for tree in store.life_cycles().trees_with(|tree| tree.audit != Audit::None) {
+            for record in store.loose_records(tree, "")? {
                 record.put_into(&mut all);
             }
         }
@@ -68,13 +72,13 @@ impl AuditHandle {
     ) -> Result<(), WriteError> {
         let chain = self.chain();
         let restore = NewAuditEvent::new(by, "cluster.restore", "");
-        let mut event = self.completed(restore.detail(format!("by a restore of the backup of {made_at}")));
+        let mut event = self.completed(restore.detail(format!("{BY_RESTORE} of the backup of {made_at}")));
         chain.append(&event, joined, deadline).await?;
         if let Some(act) = Act::current() {
             act.note(&event.action);
         }
         event.action.clear();
-        let entries = entries_of(replaced, |id| self.name_of(id));
+        let entries = entries_of(chain.store.life_cycles(), replaced, |id| self.name_of(id));
         chain.append_entries(&event, entries, deadline).await
     }
 }

@@ -215,6 +215,12 @@ impl CallGate {
         policy.decide(&policy.caller(principal), server, action).allowed
     }
 
+    /// Whether the principal is a client that a person has connected with OAuth.
+    pub fn is_grant(&self, principal: &Principal) -> bool {
+        let policy = self.policy.get().map(PolicyHandle::load);
+        policy.is_some_and(|policy| policy.caller(principal).grant().is_some())
+    }
+
     /// Whether the principal may use everything at every server.
     pub fn permits_everything(&self, principal: &Principal) -> bool {
         let Some(policy) = self.policy.get() else {

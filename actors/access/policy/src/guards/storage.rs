@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use troupe_protocol::guard::{Guard, GuardAction, GuardDefinition, GuardPlace};
 use troupe_protocol::server::ServerName;
+use troupe_store::life_cycle::{Audit, AuditedKind, LifeCycle, PersonalData, Restore, ServerRemoval};
 use troupe_store::{ReplicatedTree, Store, StoreError, TreeChange, TreeFeed};
 
 use super::definition::{self, Route, Tool};
@@ -15,6 +16,18 @@ const GUARDS_TREE: &str = "guards";
 const TOOLS_TREE: &str = "tool_definitions";
 const TREES: &[&str] = &[GUARDS_TREE, TOOLS_TREE];
 const SCHEMA_VERSION: u16 = 1;
+
+const GUARDS_LIFE_CYCLE: LifeCycle = LifeCycle::new(
+    Restore::Replace,
+    PersonalData::Retained,
+    Audit::Changes(&[AuditedKind {
+        prefix: "",
+        fields: Some("/definition"),
+        actions: ["guard.set", "guard.set", "guard.remove"],
+    }]),
+);
+const TOOLS_LIFE_CYCLE: LifeCycle = LifeCycle::new(Restore::Replace, PersonalData::None, Audit::None)
+    .by_server(ServerRemoval::SetAsideAndReset);
 
 /// The accepted digests of all tools, and how many tools of each server have changed.
 type ReadTools = (Arc<Accepted>, Arc<BTreeMap<ServerName, u32>>);
@@ -40,8 +53,8 @@ impl GuardTrees {
     pub fn open(store: &Store) -> Self {
         Self {
             store: store.clone(),
-            guards: store.replicated(GUARDS_TREE, SCHEMA_VERSION),
-            tools: store.replicated(TOOLS_TREE, SCHEMA_VERSION),
+            guards: store.replicated(GUARDS_TREE, SCHEMA_VERSION, GUARDS_LIFE_CYCLE),
+            tools: store.replicated(TOOLS_TREE, SCHEMA_VERSION, TOOLS_LIFE_CYCLE),
         }
     }
 

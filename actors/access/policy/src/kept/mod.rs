@@ -44,6 +44,7 @@ use troupe_protocol::long_call::{CallProgress, LongCallId, LongCallState};
 use troupe_registry::RegistryHandle;
 use troupe_runtime::{ActorPath, ChildSpec, Deadline, System, boxed_future};
 use troupe_secrets::vault::VaultHandle;
+use troupe_store::life_cycle::{Audit, LifeCycle, PersonalData, Restore};
 use troupe_store::replicated::{Index, WRITE_WITHIN};
 use troupe_store::{RecordBatch, ReplicatedTree, Store, StoreError, Versioned, WriteError};
 
@@ -62,6 +63,9 @@ const SCHEMA_VERSION: u16 = 1;
 /// make room, so only the others can cause a refusal.
 const CALLS_MAX: u64 = 50_000;
 const RESULT_BYTES_MAX: u64 = 4 * 1024 * 1024 * 1024;
+
+/// A pending call that has run since must not come back, and running calls must stay.
+const LIFE_CYCLE: LifeCycle = LifeCycle::new(Restore::Keep, PersonalData::ErasedByOwner, Audit::None);
 
 /// Callback for a long call. Must not wait.
 pub type OnCall = dyn Fn(&KeptCall) + Send + Sync;
@@ -121,7 +125,7 @@ impl fmt::Debug for KeptHandle {
 }
 
 fn tree(store: &Store) -> ReplicatedTree<KeptResult> {
-    store.replicated(TREE, SCHEMA_VERSION)
+    store.replicated(TREE, SCHEMA_VERSION, LIFE_CYCLE)
 }
 
 /// Opens the trees of this family, for the list of all trees.

@@ -112,7 +112,9 @@ impl Policy {
                 Some(owner) => key.role.min(self.user(owner)?.role),
                 None => key.role,
             };
-            let is_usable = key.scope.is_everything() && key.expires_at.is_none_or(|end| end > now);
+            let is_usable = key.grant.is_none()
+                && key.scope.is_everything()
+                && key.expires_at.is_none_or(|end| end > now);
             is_usable.then(|| Principal::of_key("", role, key.id))
         };
         let mut principals = self.users().map(of_user).chain(self.keys().filter_map(of_key));

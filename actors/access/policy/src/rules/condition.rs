@@ -15,7 +15,7 @@ use serde_json::value::RawValue;
 use troupe_protocol::access::NewAccessRule;
 use troupe_registry::virtual_servers::members::folded;
 
-use super::caller::Caller;
+use super::caller::{Attributes, Caller};
 use super::condition_paths::{IS_WITHIN, is_within};
 
 /// The longest arguments that a condition reads.
@@ -39,10 +39,20 @@ pub(super) struct Condition {
     pub is_about_tools: bool,
     /// Whether it looks at the caller.
     pub is_about_callers: bool,
-    /// Whether it can tell the keys and sign-ins of one user apart.
-    pub is_about_credentials: bool,
+    pub caller_use: CallerUse,
     /// Whether it calls the function for paths.
     uses_paths: bool,
+}
+
+/// How much a condition reads of the caller.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub enum CallerUse {
+    /// At most the user and the groups.
+    #[default]
+    User,
+    Claims,
+    /// The name or the role, which the creator of a key chooses.
+    Credential,
 }
 
 impl fmt::Debug for Condition {
@@ -54,6 +64,7 @@ impl fmt::Debug for Condition {
 /// What a condition can look at.
 pub(super) struct Facts<'a> {
     pub caller: &'a Caller<'a>,
+    pub attributes: Attributes<'a>,
     pub server: &'a str,
     pub tool: Option<&'a str>,
     pub arguments: Option<&'a RawValue>,
@@ -119,7 +130,7 @@ impl Condition {
             )));
         }
         Ok(Self {
-            is_about_credentials: reads_credentials(&expression),
+            caller_use: caller_use(&expression),
             expression,
             needs_arguments,
             is_about_tools,
@@ -135,7 +146,7 @@ impl Condition {
     pub fn holds(&self, facts: &Facts<'_>) -> Result<bool, String> {
         let mut context = context(self.uses_paths);
         if self.is_about_callers {
-            context.add_variable_from_value(CALLER, described(facts.caller)?);
+            context.add_variable_from_value(CALLER, described(facts.caller, facts.attributes)?);
         }
         context.add_variable_from_value("server", facts.server);
         context.add_variable_from_value(TOOL, facts.tool.unwrap_or_default());
@@ -154,14 +165,21 @@ impl Condition {
     }
 }
 
-/// Whether the expression reads more of the caller than the user and the groups.
-fn reads_credentials(expression: &IdedExpr) -> bool {
+fn caller_use(expression: &IdedExpr) -> CallerUse {
     match &expression.expr {
-        Expr::Ident(name) => name == CALLER,
+        Expr::Ident(name) if name == CALLER => CallerUse::Credential,
         Expr::Select(select) if matches!(&select.operand.expr, Expr::Ident(name) if name == CALLER) => {
-            !matches!(select.field.as_str(), "user" | "groups")
+            match select.field.as_str() {
+                "user" | "groups" => CallerUse::User,
+                "claims" => CallerUse::Claims,
+                _ => CallerUse::Credential,
+            }
         }
-        _ => parts_of(expression).into_iter().any(reads_credentials),
+        _ => parts_of(expression)
+            .into_iter()
+            .map(caller_use)
+            .max()
+            .unwrap_or_default(),
     }
 }
 
@@ -181,20 +199,18 @@ fn syntax_error((line, character): (isize, isize), message: &str) -> String {
     format!("{message} at {place}")
 }
 
-fn described(caller: &Caller<'_>) -> Result<Value, String> {
+fn described(caller: &Caller<'_>, attributes: Attributes<'_>) -> Result<Value, String> {
     let text = |text: &str| Value::from(text);
     let groups: Vec<Value> = caller.groups().map(Value::from).collect();
     let mut claims = HashMap::new();
-    if let Some(account) = &caller.principal.account {
-        for (name, claim) in &account.claims {
-            claims.insert(name.clone(), value_of(claim)?);
-        }
+    for (name, claim) in attributes.claims.into_iter().flatten() {
+        claims.insert(name.clone(), value_of(claim)?);
     }
     let members = [
-        ("name", text(&caller.principal.name)),
-        ("role", text(caller.principal.role.into())),
+        ("name", text(attributes.name)),
+        ("role", text(attributes.role.into())),
         ("user", text(caller.user().map_or("", |user| user.name.as_str()))),
-        ("key", text(caller.key().map_or("", |key| key.name.as_str()))),
+        ("key", text(attributes.key)),
         ("groups", Value::List(Arc::new(groups))),
         ("claims", Value::Map(Map::from(claims))),
     ];
@@ -374,6 +390,7 @@ mod tests {
         let arguments = RawValue::from_string(arguments.to_owned()).unwrap();
         Condition::compile(condition).unwrap().holds(&Facts {
             caller: &policy.caller(&ada),
+            attributes: policy.caller(&ada).attributes(),
             server: "crm",
             tool: Some("refund"),
             arguments: Some(&arguments),

@@ -13,7 +13,8 @@ use troupe_runtime::FastMap;
 
 use super::action::{Action, Arguments, beyond_scope, covers};
 use super::asking;
-use super::caller::{Caller, KeyFacts};
+use super::caller::{Caller, KeyFacts, PersonFacts};
+use super::condition::CallerUse;
 use super::rule::{Allowing, Applies, CompiledRule};
 
 /// The records from which a [`Policy`] is made.
@@ -21,6 +22,7 @@ use super::rule::{Allowing, Applies, CompiledRule};
 pub struct PolicyRecords {
     pub rules: Vec<AccessRule>,
     pub users: Vec<User>,
+    pub people: HashMap<UserId, PersonFacts>,
     pub groups: Vec<Group>,
     pub keys: Vec<KeyFacts>,
     pub default: AccessDefault,
@@ -37,6 +39,7 @@ pub struct Policy {
     /// Whether a rule requires approval of calls.
     has_asking_rules: bool,
     users: FastMap<UserId, User>,
+    people: HashMap<UserId, PersonFacts>,
     /// The users to which accounts were linked, by the users that the accounts were before.
     linked: HashMap<UserId, UserId>,
     pub(super) groups: HashMap<String, Group>,
@@ -120,6 +123,7 @@ impl Policy {
         let PolicyRecords {
             rules,
             users,
+            people,
             groups,
             keys,
             mut default,
@@ -155,6 +159,7 @@ impl Policy {
             default,
             of_server,
             general,
+            people,
             rules,
             linked: users.iter().flat_map(links_of).collect(),
             users: users.into_iter().map(|user| (user.id, user)).collect(),
@@ -171,6 +176,7 @@ impl Policy {
         PolicyRecords {
             rules: self.rules().cloned().collect(),
             users: self.users().cloned().collect(),
+            people: self.people.clone(),
             groups: self.groups().cloned().collect(),
             keys: self.keys().cloned().collect(),
             default: self.default.clone(),
@@ -237,11 +243,13 @@ impl Policy {
         let user = key
             .and_then(|key| key.user)
             .or(principal.user)
-            .or_else(of_account);
+            .or_else(of_account)
+            .and_then(|id| self.user(id));
         Caller {
             principal,
             key,
-            user: user.and_then(|id| self.user(id)),
+            user,
+            person: user.and_then(|user| self.people.get(&user.id)),
             groups: &self.groups,
         }
     }
@@ -270,7 +278,7 @@ impl Policy {
         if self.rules.is_empty() && before.rules.is_empty() {
             return true;
         }
-        let is_same = |user: &User| before.user(user.id).is_none_or(|known| known == user);
+        let is_same = |user: &User| before.user(user.id).is_none() || self.has_same_user(before, user.id);
         self.rules().eq(before.rules()) && self.groups == before.groups && self.users().all(is_same)
     }
 
@@ -364,14 +372,16 @@ impl Policy {
         })
     }
 
-    /// Whether the condition of an administrator's rule can tell the keys of one user apart, or cannot be read.
-    pub(super) fn has_conditions_on_credentials(&self) -> bool {
-        let of_administrators = self.rules.iter().filter(|compiled| !compiled.rule.is_of_owner);
-        let mut conditions = of_administrators.filter_map(|compiled| compiled.condition.as_ref());
-        conditions.any(|condition| match condition {
-            Ok(condition) => condition.is_about_credentials,
-            Err(_) => true,
-        })
+    /// The most that the conditions of these rules read of callers. An unreadable condition may read all.
+    pub fn caller_use(&self, is_meant: impl Fn(&AccessRule) -> bool) -> CallerUse {
+        let rules = self.rules.iter().filter(|compiled| is_meant(&compiled.rule));
+        let conditions = rules.filter_map(|compiled| compiled.condition.as_ref());
+        let uses = conditions.map(|condition| {
+            condition
+                .as_ref()
+                .map_or(CallerUse::Credential, |condition| condition.caller_use)
+        });
+        uses.max().unwrap_or_default()
     }
 
     /// Whether a decision about a tool of this server needs its annotations.
@@ -395,8 +405,12 @@ impl Policy {
         self.rules().eq(before.rules())
             && self.default == before.default
             && before.groups.iter().all(keeps_group)
-            && before.users().all(|user| self.user(user.id) == Some(user))
+            && before.users().all(|user| self.has_same_user(before, user.id))
             && before.keys().all(keeps_key)
+    }
+
+    fn has_same_user(&self, other: &Self, id: UserId) -> bool {
+        self.user(id) == other.user(id) && self.people.get(&id) == other.people.get(&id)
     }
 
     /// Why the caller has lost all rights, if so.

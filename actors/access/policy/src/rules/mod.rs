@@ -14,7 +14,6 @@
 //! - [`condition`]: conditions on arguments and callers, in CEL; [`condition_arguments`]: the arguments that they read;
 //!   [`condition_paths`]: their function for paths
 //! - [`explanation`]: rules for single tools of a server, and rules that depend on arguments, for `troupe access explain`
-//! - [`own_keys`]: which keys users may create for themselves
 //! - [`handle`]: the current policy, and notifications of its changes
 //!
 //! State: cached. The records are stored by `troupe_identity::access`.
@@ -30,6 +29,5 @@ mod explanation;
 pub(crate) mod handle;
 pub(crate) mod impact;
 mod overview;
-mod own_keys;
 pub(crate) mod pinned;
 mod rule;

@@ -38,6 +38,15 @@ impl Policy {
         users.chain(keys).collect()
     }
 
+    /// Names of the keys that belong to the user with this name.
+    pub fn keys_of(&self, user: &str) -> Vec<String> {
+        let Some(owner) = self.users().find(|known| known.name == user) else {
+            return Vec::new();
+        };
+        let keys = self.keys().filter(|key| key.user == Some(owner.id));
+        keys.map(|key| key.name.clone()).collect()
+    }
+
     /// The names of all keys.
     pub fn key_names(&self) -> impl Iterator<Item = &str> {
         self.keys().map(|key| key.name.as_str())
@@ -181,6 +190,7 @@ impl Policy {
             .collect();
         let has_conditions = policies.iter().any(|policy| policy.has_conditions_on_callers());
         let names_roles = named.iter().any(|caller| matches!(caller, RuleCaller::Role(_)));
+        let names_clients = named.iter().any(|caller| matches!(caller, RuleCaller::Client(_)));
         let mut principals = self.principals();
         principals.extend(
             before
@@ -201,7 +211,9 @@ impl Policy {
                 let user = policy.caller(&principal).user();
                 user.is_some_and(|user| user.role != policy.role_of(&principal))
             };
-            let is_apart = is_named || (names_roles && policies.iter().any(has_other_role));
+            let is_apart = is_named
+                || (names_clients && key.is_some_and(|key| key.grant.is_some()))
+                || (names_roles && policies.iter().any(has_other_role));
             if key.is_some_and(|key| key.user.is_some()) && !is_apart {
                 continue;
             }
@@ -213,6 +225,11 @@ impl Policy {
                         user.is_deactivated,
                         user.groups.clone(),
                         user.claims.clone(),
+                        policy
+                            .caller(&principal)
+                            .person
+                            .is_some_and(|person| !person.removals.is_empty())
+                            .then_some(user.id),
                     )
                 })
             });

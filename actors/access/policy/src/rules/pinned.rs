@@ -26,6 +26,7 @@ impl Policy {
             RuleCaller::Group(name) => self.groups.get(name)?.created_at.to_string(),
             RuleCaller::Key(name) => self.keys().find(|key| key.name == *name)?.id.to_string(),
             RuleCaller::Everyone | RuleCaller::Role(_) => String::new(),
+            RuleCaller::Client(_) => return None,
         };
         Some(PinnedCaller { caller, id })
     }
@@ -45,7 +46,10 @@ impl Policy {
     /// Whether the caller is one of these, and has not been revoked or deactivated.
     pub fn is_among(&self, caller: &Caller<'_>, pinned: &[PinnedCaller]) -> bool {
         let mut present = pinned.iter().filter_map(|pinned| self.present(pinned));
-        present.any(|named| caller.is(&named.caller)) && self.lost_right(caller).is_none()
+        // A client keeps what is shared with the role of its key, which is not its role for rules.
+        let own_role = RuleCaller::Role(caller.principal.role);
+        present.any(|named| caller.is(&named.caller) || named.caller == own_role)
+            && self.lost_right(caller).is_none()
     }
 
     /// Whether this is a key with restrictions.

@@ -5,7 +5,7 @@ use troupe_protocol::pattern::{matches, matches_any};
 
 use super::action::{Action, Arguments, covers};
 use super::caller::{Caller, KeyFacts};
-use super::condition::{Condition, Facts};
+use super::condition::{CallerUse, Condition, Facts};
 use super::decision::Reason;
 
 #[derive(Debug)]
@@ -186,7 +186,11 @@ impl CompiledRule {
     /// Whether the rule names the caller, and has not ended.
     pub fn is_for(&self, caller: &Caller<'_>) -> bool {
         let rule = &self.rule.definition;
-        rule.callers.iter().any(|named| caller.is(named))
+        let is_named = |named| match rule.effect {
+            RuleEffect::Allow => caller.is(named),
+            RuleEffect::Deny | RuleEffect::Ask => caller.is_bound_by(named),
+        };
+        rule.callers.iter().any(is_named)
             && rule
                 .expires_at
                 .is_none_or(|end| end.as_jiff() > jiff::Timestamp::now())
@@ -210,20 +214,37 @@ impl CompiledRule {
             Arguments::Given(arguments) => arguments,
         };
         // The rule of an owner does not stop users from creating keys, so a new key must not evade it.
-        let may_evade = |key: &KeyFacts| key.is_self_made && key.id.as_ulid() > self.rule.id.as_ulid();
-        if self.rule.is_of_owner && condition.is_about_credentials && caller.key().is_some_and(may_evade) {
+        let may_evade = |key: &KeyFacts| {
+            let differs = match condition.caller_use {
+                CallerUse::User => false,
+                CallerUse::Claims => !key.sees_claims,
+                CallerUse::Credential => key.consent.is_none(),
+            };
+            differs && key.is_self_made && key.id.as_ulid() > self.rule.id.as_ulid()
+        };
+        if self.rule.is_of_owner && caller.key().is_some_and(may_evade) {
             return Applies::Unclear;
         }
-        let facts = Facts {
-            caller,
-            server,
-            tool,
-            arguments,
+        let holds_for = |attributes| {
+            let facts = Facts {
+                caller,
+                attributes,
+                server,
+                tool,
+                arguments,
+            };
+            match condition.holds(&facts) {
+                Ok(true) => Applies::Yes,
+                Ok(false) => Applies::No,
+                Err(_) => Applies::Unclear,
+            }
         };
-        match condition.holds(&facts) {
-            Ok(true) => Applies::Yes,
-            Ok(false) => Applies::No,
-            Err(_) => Applies::Unclear,
+        if self.rule.definition.effect == RuleEffect::Allow || condition.caller_use == CallerUse::User {
+            return holds_for(caller.attributes());
         }
+        let mut outcomes = caller.binding_attributes().into_iter().map(holds_for);
+        outcomes
+            .find(|applies| *applies != Applies::No)
+            .unwrap_or(Applies::No)
     }
 }

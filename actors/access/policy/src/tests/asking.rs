@@ -130,6 +130,9 @@ fn administrators_decide_once_no_named_approver_can() {
         scope: KeyScope::default(),
         expires_at: None,
         is_self_made: false,
+        grant: None,
+        consent: None,
+        sees_claims: true,
     });
     assert!(!decided_by_admin(&records));
     records.keys[1].expires_at = Some(then());

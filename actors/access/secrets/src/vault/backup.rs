@@ -217,7 +217,7 @@ impl SecretsRestore {
 /// # Errors
 /// When the secrets cannot be read, or the log does not take the removal.
 pub async fn remove_secrets(store: &Store) -> Result<Vec<String>, VaultError> {
-    let tree = store.replicated::<VaultRecord>(VAULT_TREE, VAULT_SCHEMA);
+    let tree = store.replicated::<VaultRecord>(VAULT_TREE, VAULT_SCHEMA, super::LIFE_CYCLE);
     let keys = tree
         .keys_with_prefix(SECRET_PREFIX)
         .collect::<Result<Vec<String>, StoreError>>()?;

@@ -77,7 +77,9 @@ struct Meta {
 impl Meta {
     fn read(store: &Store) -> Result<Self, VaultError> {
         // Without this record a second key would be made.
-        let tree = store.replicated::<VaultRecord>(VAULT_TREE, VAULT_SCHEMA).strict();
+        let tree = store
+            .replicated::<VaultRecord>(VAULT_TREE, VAULT_SCHEMA, super::LIFE_CYCLE)
+            .strict();
         let record = tree.get_versioned(META_KEY)?;
         let version = record.as_ref().map(|record| record.version);
         let known = record.and_then(|record| match record.value {

@@ -22,6 +22,7 @@ use arc_swap::ArcSwap;
 use secrecy::{ExposeSecret, SecretString};
 use serde_json::json;
 use troupe_protocol::access::{SecretInfo, SecretName};
+use troupe_store::life_cycle::{Audit, AuditedKind, LifeCycle, PersonalData, Restore};
 
 use troupe_runtime::{
     Actor, ActorError, ActorPath, ChildSpec, Context, Deadline, ExitReason, Mailbox, Reply, System,
@@ -48,13 +49,18 @@ pub use error::VaultError;
 pub use key::{ClusterKey, KeySource};
 pub use messages::{VaultHandle, VaultMessage};
 pub use ring::{KeyPeers, VaultKey};
+pub use state::SECRET_PREFIX;
 
 use state::{Usage, VaultRecord, VaultState};
 
 const MAILBOX_MESSAGES_MAX: u32 = 1024;
 /// How often last use is written down, when there was any.
 const USAGE_WRITE_EVERY: Duration = Duration::from_secs(60);
-const VAULT_TREE: &str = "vault";
+pub const VAULT_TREE: &str = "vault";
+/// How the names of the secrets of personal accounts begin. They go on with `OWNER/SERVER/`.
+pub const ACCOUNTS: &str = "mine/of/";
+/// How the keys of their records begin.
+pub const ACCOUNT_KEYS: &str = "secret/mine/of/";
 const VAULT_SCHEMA: u16 = 1;
 /// The vault's replicated trees.
 pub const TREES: &[&str] = &[VAULT_TREE];
@@ -63,10 +69,34 @@ pub const KEY_RECORDS: [(&str, &str); 1] = [(VAULT_TREE, state::META_KEY)];
 const USAGE_TREE: &str = "vault_usage";
 const USAGE_SCHEMA: u16 = 1;
 
+const LIFE_CYCLE: LifeCycle = LifeCycle::new(
+    Restore::Replace,
+    PersonalData::ErasedByOwner,
+    Audit::Changes(&[
+        AuditedKind {
+            prefix: "meta",
+            fields: None,
+            actions: ["secret.rotate_key", "secret.rotate_key", "secret.rotate_key"],
+        },
+        AuditedKind {
+            prefix: ACCOUNT_KEYS,
+            fields: None,
+            actions: ["account.connect", "account.connect", "account.disconnect"],
+        },
+        AuditedKind {
+            prefix: SECRET_PREFIX,
+            fields: None,
+            actions: ["secret.put", "secret.put", "secret.remove"],
+        },
+    ]),
+);
+
 /// Opens the trees of this family, for the list of all trees.
 pub fn open_trees(store: &Store) -> Result<(), StoreError> {
-    store.replicated::<VaultRecord>(VAULT_TREE, VAULT_SCHEMA);
-    store.tree::<Usage>(USAGE_TREE, USAGE_SCHEMA).map(drop)
+    store.replicated::<VaultRecord>(VAULT_TREE, VAULT_SCHEMA, LIFE_CYCLE);
+    store
+        .tree::<Usage>(USAGE_TREE, USAGE_SCHEMA, PersonalData::Retained)
+        .map(drop)
 }
 
 /// The vault's handle, and how to start it. `key` comes from [`VaultKey::open`], which says clearly when it does not fit.
@@ -80,8 +110,8 @@ pub fn actor(
     key: VaultKey,
     secrets_max: usize,
 ) -> Result<(VaultHandle, ChildSpec), VaultError> {
-    let secrets = store.replicated::<VaultRecord>(VAULT_TREE, VAULT_SCHEMA);
-    let usage = store.tree::<Usage>(USAGE_TREE, USAGE_SCHEMA)?;
+    let secrets = store.replicated::<VaultRecord>(VAULT_TREE, VAULT_SCHEMA, LIFE_CYCLE);
+    let usage = store.tree::<Usage>(USAGE_TREE, USAGE_SCHEMA, PersonalData::Retained)?;
     let mailbox = Mailbox::new(system, path, MAILBOX_MESSAGES_MAX);
     let view = Arc::new(ArcSwap::from_pointee(load(&secrets, &usage)?.list()));
     let handle = VaultHandle::new(mailbox.clone(), Arc::clone(&view), secrets.clone(), key.clone());

@@ -196,7 +196,9 @@ impl VaultKey {
         let ring = Ring::read(store.folder().join(KEYS_FILE), first.master, has_passphrase)?;
         Ok(Self {
             ring: Arc::new(ring),
-            tree: store.replicated::<VaultRecord>(VAULT_TREE, VAULT_SCHEMA).strict(),
+            tree: store
+                .replicated::<VaultRecord>(VAULT_TREE, VAULT_SCHEMA, super::LIFE_CYCLE)
+                .strict(),
             source: first.source,
             store: store.clone(),
             peers: None,

@@ -18,7 +18,7 @@ const USER_CHARS_MAX: usize = 100;
 
 /// Keys of the vault's tree.
 pub(super) const META_KEY: &str = "meta";
-pub(super) const SECRET_PREFIX: &str = "secret/";
+pub const SECRET_PREFIX: &str = "secret/";
 
 pub(super) fn record_key(name: &SecretName) -> String {
     format!("{SECRET_PREFIX}{name}")

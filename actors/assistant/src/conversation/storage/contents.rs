@@ -7,6 +7,7 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use troupe_protocol::id::{ConversationId, TurnId};
 use troupe_runtime::Deadline;
+use troupe_store::life_cycle::{Audit, LifeCycle, PersonalData, Restore};
 use troupe_store::replicated::WRITE_WITHIN;
 use troupe_store::{RecordBatch, ReplicatedTree, Store, StoreError, WriteError};
 use ulid::Ulid;
@@ -18,6 +19,8 @@ const SHORT_BYTES_MAX: usize = 8 * 1024;
 /// A part fits into a record even if each of its bytes is escaped, and two fit into a write.
 const PART_BYTES_MAX: usize = 44 * 1024;
 const PARTS_PER_WRITE: usize = 2;
+
+const LIFE_CYCLE: LifeCycle = LifeCycle::new(Restore::Replace, PersonalData::ErasedByOwner, Audit::None);
 
 /// A stored value, or a part of one.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -61,7 +64,7 @@ impl Contents {
     pub fn open(store: &Store) -> Self {
         Self {
             store: store.clone(),
-            tree: store.replicated(TREE, SCHEMA_VERSION),
+            tree: store.replicated(TREE, SCHEMA_VERSION, LIFE_CYCLE),
         }
     }
 

@@ -17,6 +17,7 @@ use troupe_protocol::access::Principal;
 use troupe_protocol::event::{FlowEvent, FlowStep, StepsRecord};
 use troupe_protocol::id::{ConversationId, TurnId};
 use troupe_runtime::Deadline;
+use troupe_store::life_cycle::{Audit, LifeCycle, PersonalData, Restore};
 use troupe_store::replicated::{RecordVersion, TreeFeed, Versioned, WRITE_WITHIN};
 use troupe_store::{RecordBatch, ReplicatedTree, Store, StoreError, WriteError};
 
@@ -44,6 +45,17 @@ const STEP_KEYS_BYTES: usize = 300;
 /// How long a new conversation waits for its first question; the request that opened it has ended by then.
 const UNSTORED_MS_MAX: i64 = 60_000;
 
+const CONVERSATIONS_LIFE_CYCLE: LifeCycle =
+    LifeCycle::new(Restore::Replace, PersonalData::ErasedByOwner, Audit::None);
+const STEPS_LIFE_CYCLE: LifeCycle =
+    LifeCycle::new(Restore::Replace, PersonalData::ErasedByOwner, Audit::None);
+const UNFINISHED_LIFE_CYCLE: LifeCycle =
+    LifeCycle::new(Restore::Replace, PersonalData::ErasedByOwner, Audit::None);
+const LAST_SAVED_LIFE_CYCLE: LifeCycle =
+    LifeCycle::new(Restore::Replace, PersonalData::ErasedByOwner, Audit::None);
+const INSTRUCTIONS_LIFE_CYCLE: LifeCycle =
+    LifeCycle::new(Restore::Replace, PersonalData::ErasedByOwner, Audit::None);
+
 /// A record, and the version that it takes the place of.
 pub(super) type ToSave = (ConversationRecord, Option<RecordVersion>);
 
@@ -65,17 +77,17 @@ pub struct ConversationTrees {
 impl ConversationTrees {
     /// Blocks while it builds the index, if that is missing.
     pub fn open(store: &Store) -> Result<Self, StoreError> {
-        let conversations = store.replicated(CONVERSATIONS_TREE, SCHEMA_VERSION);
+        let conversations = store.replicated(CONVERSATIONS_TREE, SCHEMA_VERSION, CONVERSATIONS_LIFE_CYCLE);
         Ok(Self {
             store: store.clone(),
             unstored: Arc::default(),
             contents: Contents::open(store),
             index: ConversationIndex::open(&conversations)?,
             conversations,
-            steps: store.replicated(STEPS_TREE, SCHEMA_VERSION),
-            unfinished: store.replicated(UNFINISHED_TREE, SCHEMA_VERSION),
-            last_saved: store.replicated(LAST_SAVED_TREE, SCHEMA_VERSION),
-            instructions: store.replicated(INSTRUCTIONS_TREE, SCHEMA_VERSION),
+            steps: store.replicated(STEPS_TREE, SCHEMA_VERSION, STEPS_LIFE_CYCLE),
+            unfinished: store.replicated(UNFINISHED_TREE, SCHEMA_VERSION, UNFINISHED_LIFE_CYCLE),
+            last_saved: store.replicated(LAST_SAVED_TREE, SCHEMA_VERSION, LAST_SAVED_LIFE_CYCLE),
+            instructions: store.replicated(INSTRUCTIONS_TREE, SCHEMA_VERSION, INSTRUCTIONS_LIFE_CYCLE),
         })
     }
 

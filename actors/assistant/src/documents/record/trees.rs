@@ -5,6 +5,7 @@ use troupe_protocol::access::RuleCaller;
 use troupe_protocol::document::{CollectionName, DocumentId};
 use troupe_protocol::time::Timestamp;
 use troupe_runtime::Deadline;
+use troupe_store::life_cycle::{Audit, AuditedKind, LifeCycle, PersonalData, Restore};
 use troupe_store::replicated::{RecordKey, WRITE_WITHIN};
 use troupe_store::{BlobId, RecordBatch, ReplicatedTree, Store, StoreError, TreeFeed, WriteError};
 
@@ -19,6 +20,20 @@ const SCHEMA_VERSION: u16 = 1;
 const CHANGE_TRIES: u32 = 16;
 /// Versions of a document, with the present one. A further version removes the oldest.
 const VERSIONS_MAX: usize = 100;
+
+const DOCUMENTS_LIFE_CYCLE: LifeCycle =
+    LifeCycle::new(Restore::Replace, PersonalData::ErasedByOwner, Audit::None);
+const COLLECTIONS_LIFE_CYCLE: LifeCycle = LifeCycle::new(
+    Restore::Replace,
+    PersonalData::ErasedByOwner,
+    Audit::Changes(&[AuditedKind {
+        prefix: "",
+        fields: Some(""),
+        actions: ["collection.change", "collection.change", "collection.remove"],
+    }]),
+);
+const PATHS_LIFE_CYCLE: LifeCycle =
+    LifeCycle::new(Restore::Replace, PersonalData::ErasedByOwner, Audit::None);
 
 /// A changed record: its key and its new value.
 #[expect(clippy::large_enum_variant, reason = "there is one at a time")]
@@ -42,9 +57,9 @@ impl DocumentTrees {
     pub fn open(store: &Store) -> Self {
         Self {
             store: store.clone(),
-            documents: store.replicated(DOCUMENTS_TREE, SCHEMA_VERSION),
-            collections: store.replicated(COLLECTIONS_TREE, SCHEMA_VERSION),
-            paths: store.replicated(PATHS_TREE, SCHEMA_VERSION),
+            documents: store.replicated(DOCUMENTS_TREE, SCHEMA_VERSION, DOCUMENTS_LIFE_CYCLE),
+            collections: store.replicated(COLLECTIONS_TREE, SCHEMA_VERSION, COLLECTIONS_LIFE_CYCLE),
+            paths: store.replicated(PATHS_TREE, SCHEMA_VERSION, PATHS_LIFE_CYCLE),
         }
     }
 

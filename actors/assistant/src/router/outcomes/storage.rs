@@ -7,6 +7,7 @@ use serde::{Deserialize, Serialize};
 use troupe_protocol::id::NodeId;
 use troupe_protocol::time::Timestamp;
 use troupe_runtime::Deadline;
+use troupe_store::life_cycle::{Audit, LifeCycle, PersonalData, Restore};
 use troupe_store::replicated::WRITE_WITHIN;
 use troupe_store::{RecordBatch, ReplicatedTree, Store, TreeFeed, WriteError};
 
@@ -21,6 +22,8 @@ const SCHEMA_VERSION: u16 = 1;
 const TOGETHER_MAX: usize = 256;
 /// A record that counts for less than this is as good as none.
 const WEIGHT_MIN: f64 = 0.02;
+
+const LIFE_CYCLE: LifeCycle = LifeCycle::new(Restore::Replace, PersonalData::None, Audit::None);
 
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub(super) struct Record {
@@ -39,7 +42,7 @@ pub(super) struct KeptOutcomes {
 }
 
 pub(super) fn open_tree(store: &Store) -> ReplicatedTree<Record> {
-    store.replicated(TREE, SCHEMA_VERSION)
+    store.replicated(TREE, SCHEMA_VERSION, LIFE_CYCLE)
 }
 
 impl KeptOutcomes {

@@ -8,6 +8,7 @@ use std::sync::Arc;
 use serde::{Deserialize, Serialize};
 use troupe_protocol::server::ServerName;
 use troupe_runtime::Deadline;
+use troupe_store::life_cycle::{Audit, LifeCycle, PersonalData, Restore};
 use troupe_store::replicated::{RECORD_BATCH_BYTES_MAX, WRITE_WITHIN};
 use troupe_store::{RecordBatch, ReplicatedTree, Store, TreeChange, TreeFeed, WriteError};
 
@@ -22,6 +23,9 @@ const PIECE_BYTES_MAX: usize = 40 * 1024;
 const SERVER_BYTES_MAX: usize = 4 * 1024 * 1024;
 /// Small records are written together up to this size.
 const TOGETHER_BYTES_MAX: usize = RECORD_BATCH_BYTES_MAX / 2;
+
+const LIFE_CYCLE: LifeCycle = LifeCycle::new(Restore::Replace, PersonalData::None, Audit::None);
+const INSTRUCTIONS_LIFE_CYCLE: LifeCycle = LifeCycle::new(Restore::Replace, PersonalData::None, Audit::None);
 
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 struct Piece {
@@ -57,8 +61,8 @@ impl KeptTools {
     pub fn new(store: &Store) -> Self {
         Self {
             store: store.clone(),
-            tree: store.replicated(TREE, SCHEMA_VERSION),
-            instructions: store.replicated(INSTRUCTIONS_TREE, SCHEMA_VERSION),
+            tree: store.replicated(TREE, SCHEMA_VERSION, LIFE_CYCLE),
+            instructions: store.replicated(INSTRUCTIONS_TREE, SCHEMA_VERSION, INSTRUCTIONS_LIFE_CYCLE),
         }
     }
 

@@ -9,6 +9,7 @@ use base64::Engine;
 use base64::engine::general_purpose::STANDARD as BASE64;
 use serde::{Deserialize, Serialize};
 use troupe_runtime::Deadline;
+use troupe_store::life_cycle::{Audit, LifeCycle, PersonalData, Restore};
 use troupe_store::replicated::{RECORD_BATCH_BYTES_MAX, WRITE_WITHIN};
 use troupe_store::{RecordBatch, ReplicatedTree, Store, StoreError, TreeFeed, WriteError};
 
@@ -19,6 +20,8 @@ const TREE: &str = "router_vectors";
 const SCHEMA_VERSION: u16 = 1;
 /// Vectors that are removed with one write.
 const REMOVED_TOGETHER_MAX: usize = 1_000;
+
+const LIFE_CYCLE: LifeCycle = LifeCycle::new(Restore::Replace, PersonalData::None, Audit::None);
 
 /// A vector, as it is kept.
 #[derive(Debug, Clone, Serialize, Deserialize)]
@@ -60,7 +63,7 @@ impl KeptVectors {
     pub fn new(store: &Store, kind: Arc<str>) -> Self {
         Self {
             store: store.clone(),
-            tree: store.replicated(TREE, SCHEMA_VERSION),
+            tree: store.replicated(TREE, SCHEMA_VERSION, LIFE_CYCLE),
             kind,
         }
     }

@@ -5,6 +5,7 @@ use std::time::Instant;
 use futures::future::BoxFuture;
 use tokio::task::JoinSet;
 use troupe_runtime::Deadline;
+use troupe_store::life_cycle::{LifeCycle, PersonalData};
 use troupe_store::{RecordBatch, Store, TypedTree};
 
 use super::super::*;
@@ -43,7 +44,7 @@ fn through_the_log(log: LogHandle, store: Store) -> Put {
     let value = "n".repeat(300);
     std::sync::Arc::new(move |key| {
         let (log, value) = (log.clone(), value.clone());
-        let tree = store.replicated::<String>("values", 1);
+        let tree = store.replicated::<String>("values", 1, LifeCycle::TEST);
         Box::pin(async move {
             let mut batch = RecordBatch::default();
             tree.put_into(&mut batch, &key, &value).unwrap();
@@ -66,7 +67,7 @@ fn plainly(tree: TypedTree<String>) -> Put {
 async fn figures() {
     let folder = tempfile::tempdir_in("/var/tmp").unwrap();
     let store = Store::open(folder.path()).unwrap();
-    let tree = store.tree::<String>("plain", 1).unwrap();
+    let tree = store.tree::<String>("plain", 1, PersonalData::None).unwrap();
     for writers in [1, 16, 128] {
         measure("a plain put", writers, plainly(tree.clone())).await;
     }

@@ -3,6 +3,7 @@
 use std::io::Read;
 
 use flate2::read::GzDecoder;
+use troupe_store::life_cycle::LifeCycle;
 use troupe_store::replicated::LogIndex;
 use troupe_store::{RecordBatch, Store};
 
@@ -14,7 +15,10 @@ use super::super::snapshot::Snapshots;
 fn a_snapshot_is_compressed_and_a_plain_one_is_read_too() {
     let folder = tempfile::tempdir().unwrap();
     let store = Store::open(folder.path()).unwrap();
-    let (tree, state) = (store.replicated::<String>("notes", 1), store.replicated_state());
+    let (tree, state) = (
+        store.replicated::<String>("notes", 1, LifeCycle::TEST),
+        store.replicated_state(),
+    );
     let mut batch = RecordBatch::default();
     for number in 0..100 {
         let note = format!("note {number}, ").repeat(50);

@@ -6,6 +6,7 @@ use openraft::{EntryPayload, Membership};
 use troupe_protocol::cluster::{Generation, Member, MemberState, Role};
 use troupe_protocol::id::NodeId;
 use troupe_protocol::time::Timestamp;
+use troupe_store::life_cycle::LifeCycle;
 use troupe_store::pinned::{assert_binary, assert_json, assert_text};
 use troupe_store::{RecordBatch, Store};
 use ulid::Ulid;
@@ -68,7 +69,7 @@ fn entries_keep_their_binary_form() {
     let folder = tempfile::tempdir().unwrap();
     let tree = Store::open(folder.path())
         .unwrap()
-        .replicated::<u64>("numbers", 1);
+        .replicated::<u64>("numbers", 1, LifeCycle::TEST);
     let mut batch = RecordBatch::default();
     tree.guard_into(&mut batch, "a", None);
     tree.guard_into(&mut batch, "b", tree.version_of("b", &1));

@@ -14,6 +14,7 @@ use troupe_protocol::id::NodeId;
 use troupe_protocol::time::Timestamp;
 use troupe_runtime::Deadline;
 use troupe_runtime::testkit::PATIENCE;
+use troupe_store::life_cycle::LifeCycle;
 use troupe_store::{ReplicatedTree, Store, StoreError};
 
 use super::super::*;
@@ -56,7 +57,7 @@ pub struct Node {
 
 impl Node {
     pub fn values(&self) -> ReplicatedTree<String> {
-        self.store.replicated("values", 1)
+        self.store.replicated("values", 1, LifeCycle::TEST)
     }
 
     pub async fn put(&self, key: &str, value: &str) -> Result<Written, LogError> {

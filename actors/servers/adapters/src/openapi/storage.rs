@@ -6,6 +6,7 @@ use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
 use troupe_protocol::server::ServerName;
 use troupe_runtime::Deadline;
+use troupe_store::life_cycle::{Audit, LifeCycle, PersonalData, Restore};
 use troupe_store::replicated::WRITE_WITHIN;
 use troupe_store::{RecordBatch, ReplicatedTree, Store, WriteError};
 
@@ -17,6 +18,8 @@ const TREE: &str = "openapi_documents";
 const SCHEMA: u16 = 1;
 /// The most bytes of a piece; a record may have 96 KiB, and text can take more there than it has bytes.
 const PIECE_BYTES_MAX: usize = 40 * 1024;
+
+const LIFE_CYCLE: LifeCycle = LifeCycle::new(Restore::Replace, PersonalData::None, Audit::None);
 
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 struct Piece {
@@ -37,7 +40,7 @@ impl Documents {
     pub fn new(store: &Store) -> Self {
         Self {
             store: store.clone(),
-            tree: store.replicated(TREE, SCHEMA),
+            tree: store.replicated(TREE, SCHEMA, LIFE_CYCLE),
         }
     }
 
@@ -140,7 +143,10 @@ mod tests {
     async fn what_refers_to_a_document_is_not_written_when_a_part_of_it_was_forgotten() {
         let folder = tempfile::tempdir().unwrap();
         let store = Store::open(folder.path()).unwrap();
-        let (documents, entries) = (Documents::new(&store), store.replicated::<String>("entries", 1));
+        let (documents, entries) = (
+            Documents::new(&store),
+            store.replicated::<String>("entries", 1, LifeCycle::TEST),
+        );
         let server: ServerName = "pets".parse().unwrap();
         let text = "ä".repeat(PIECE_BYTES_MAX);
         let refer = |guards: RecordBatch| {

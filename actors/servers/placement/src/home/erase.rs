@@ -8,6 +8,7 @@ use std::time::SystemTime;
 use troupe_blobs::BlobService;
 use troupe_connections::upstream::Owner;
 use troupe_store::BlobId;
+use troupe_store::files::remove_foreign_folder;
 
 use super::folders::{SET_ASIDE, copies_in, copy_in, entries};
 use super::in_background;
@@ -43,7 +44,7 @@ impl Unwanted {
     fn remove_from(&self, homes: &Path) -> io::Result<()> {
         for home in entries(homes)? {
             if self.is_home(&home) && !self.is_spared(&home) {
-                fs::remove_dir_all(home)?;
+                remove_foreign_folder(&home)?;
             }
         }
         Ok(())

@@ -4,6 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use troupe_runtime::Deadline;
+use troupe_store::files::remove_foreign_folder;
 use troupe_store::replicated::WRITE_WITHIN;
 
 use super::{in_background, snapshot};
@@ -39,7 +40,7 @@ pub(crate) async fn delete_expired(shared: &Shared) -> Result<(), PlacementError
         // This node may have missed a restore.
         registry.linearized_view(Deadline::within(WRITE_WITHIN)).await?;
         if !registry.keeps_folder(name) {
-            in_background(move || Ok(std::fs::remove_dir_all(folder)?)).await?;
+            in_background(move || Ok(remove_foreign_folder(&folder)?)).await?;
             shared.blobs.sweep_soon();
         }
     }

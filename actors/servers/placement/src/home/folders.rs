@@ -14,6 +14,7 @@ use tempfile::{NamedTempFile, TempDir};
 use troupe_protocol::server::ServerName;
 use troupe_protocol::time::Timestamp;
 use troupe_store::BlobId;
+use troupe_store::files::remove_foreign_folder;
 use troupe_store::files::sync_folder;
 
 use crate::copies::archive::Listing;
@@ -170,7 +171,7 @@ impl Folders {
             let written = fs::symlink_metadata(&path).and_then(|metadata| metadata.modified());
             if written.is_ok_and(|written| written.elapsed().is_ok_and(|age| age > UNUSED_COPY_KEPT)) {
                 // The next round tries again.
-                let removed = fs::remove_file(&path).or_else(|_| fs::remove_dir_all(&path));
+                let removed = fs::remove_file(&path).or_else(|_| remove_foreign_folder(&path));
                 has_removed |= removed.is_ok();
             }
         }

@@ -11,6 +11,7 @@ use std::time::Duration;
 use troupe_protocol::server::{ServerEntry, ServerName};
 use troupe_protocol::time::Timestamp;
 use troupe_sandbox::copy_missing;
+use troupe_store::files::remove_foreign_folder;
 use troupe_store::files::sync_folder;
 
 use super::folders::{Folders, entries};
@@ -110,7 +111,7 @@ pub(super) fn delete_expired(all: &Path) -> io::Result<()> {
     for snapshot in entries(all)? {
         let taken_at_ms = snapshot.extension().and_then(|time| time.to_str()?.parse().ok());
         if taken_at_ms.is_some_and(|ms| Timestamp::from_unix_ms(ms).plus(KEPT_FOR) < now()) {
-            fs::remove_dir_all(snapshot)?;
+            remove_foreign_folder(&snapshot)?;
         }
     }
     Ok(())

@@ -9,9 +9,26 @@ use serde::{Deserialize, Serialize};
 use troupe_protocol::access::SecretName;
 use troupe_protocol::server::{OfficialMeta, OfficialStatus, Operation, ServerEntry, ServerJson, ServerName};
 use troupe_protocol::time::Timestamp;
+use troupe_store::life_cycle::{Audit, AuditedKind, LifeCycle, PersonalData, Restore};
 
 pub(crate) const TREE: &str = "registry";
 pub(crate) const SCHEMA_VERSION: u16 = 1;
+pub(crate) const LIFE_CYCLE: LifeCycle = LifeCycle::new(
+    Restore::Replace,
+    PersonalData::Retained,
+    Audit::Changes(&[
+        AuditedKind {
+            prefix: "server/",
+            fields: Some("/server/operation"),
+            actions: ["server.register", "server.change", "server.remove"],
+        },
+        AuditedKind {
+            prefix: "version/",
+            fields: Some("/version/manifest"),
+            actions: ["server.change"; 3],
+        },
+    ]),
+);
 /// The most versions that are kept of one server. The oldest go first.
 const VERSIONS_MAX: usize = 500;
 

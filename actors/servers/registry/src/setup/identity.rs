@@ -6,13 +6,14 @@ use std::sync::Arc;
 use troupe_protocol::access::{SecretName, SecretTemplate, User};
 use troupe_protocol::cluster::ClusterFormat;
 use troupe_protocol::server::{Operation, ServerName};
+use troupe_secrets::vault::ACCOUNTS;
+use troupe_store::life_cycle::ServerRemoval;
 use troupe_store::replicated::LooseRecord;
 
 use super::RegistryDraft;
-use crate::belongings::{ACCEPTED_TOOLS, ACCOUNTS, SERVER_LISTS, account_of, failed, secret_in, summary_of};
+use crate::belongings::{account_of, failed, secret_in, summary_of};
 use crate::draft::{LOCAL_NAMESPACE, local_manifest, seal};
 use crate::error::RegistryError;
-use crate::package_locks::PACKAGE_LOCKS;
 use crate::record::ServerRecord;
 use crate::set_aside::{Reason, SetAside};
 use crate::shell::now;
@@ -116,7 +117,14 @@ impl RegistryDraft {
     fn move_belongings(&mut self, old: &ServerName, new: &ServerName) -> Result<(), RegistryError> {
         for mut record in self
             .belongings
-            .take(old, &[ACCEPTED_TOOLS, PACKAGE_LOCKS, SERVER_LISTS])
+            .take(
+                old,
+                &[
+                    ServerRemoval::SetAside,
+                    ServerRemoval::SetAsideAndReset,
+                    ServerRemoval::Delete,
+                ],
+            )
             .map_err(failed)?
         {
             if let Some(secret) = secret_in(&record) {

@@ -11,6 +11,7 @@ use troupe_protocol::error::{Code, Coded};
 use troupe_protocol::server::{Audience, ImportFormat, OfficialQuery, ServerQuery};
 use troupe_runtime::testkit::{self, Crash};
 use troupe_runtime::{Root, SystemConfig};
+use troupe_store::life_cycle::LifeCycle;
 use troupe_store::{ReplicatedTree, replicated};
 
 use super::*;
@@ -87,7 +88,7 @@ impl Bed {
 
     async fn with(folder: tempfile::TempDir, sealer: Arc<OpenSealer>) -> Self {
         let store = Store::open(folder.path()).unwrap();
-        *sealer.tree.lock() = Some(store.replicated("secrets", 1));
+        *sealer.tree.lock() = Some(store.replicated("secrets", 1, LifeCycle::TEST));
         let system = System::new(SystemConfig::default());
         let (spec, registry) = child(
             &system,
@@ -407,7 +408,7 @@ impl TwoNodes {
             .collect();
         replicated::testkit::join(&stores);
         let sealer = Arc::new(OpenSealer::default());
-        *sealer.tree.lock() = Some(stores[0].replicated("secrets", 1));
+        *sealer.tree.lock() = Some(stores[0].replicated("secrets", 1, LifeCycle::TEST));
         let mut nodes = Vec::new();
         for store in &stores {
             let system = System::new(SystemConfig::default());

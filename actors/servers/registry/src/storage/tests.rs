@@ -1,6 +1,7 @@
 #![allow(clippy::unwrap_used)]
 use troupe_protocol::time::Timestamp;
 use troupe_store::RecordBatch;
+use troupe_store::life_cycle::LifeCycle;
 
 use super::change::pieces;
 use super::*;
@@ -127,7 +128,7 @@ async fn carry_out(kept: &mut RegistryStorage, state: &mut RegistryState, change
 fn a_batch_that_is_too_large_is_cut_and_keeps_its_order_and_guards() {
     let folder = tempfile::tempdir().unwrap();
     let store = Store::open(folder.path()).unwrap();
-    let texts = store.replicated::<String>("texts", 1);
+    let texts = store.replicated::<String>("texts", 1, LifeCycle::TEST);
     let mut batch = RecordBatch::default();
     texts.guard_into(&mut batch, "guard", None);
     for number in 0..20 {

@@ -24,6 +24,7 @@ use std::sync::Arc;
 
 use serde_json::{Value, json};
 use troupe_protocol::server::ServerName;
+use troupe_store::life_cycle::{Audit, AuditedKind, LifeCycle, PersonalData, Restore};
 
 pub use check::check;
 pub use error::VirtualServerError;
@@ -41,6 +42,16 @@ const MAILBOX_MESSAGES_MAX: u32 = 256;
 const VIRTUAL_SERVERS_TREE: &str = "virtual_servers";
 const SCHEMA_VERSION: u16 = 1;
 const TREES: &[&str] = &[VIRTUAL_SERVERS_TREE];
+
+const LIFE_CYCLE: LifeCycle = LifeCycle::new(
+    Restore::Replace,
+    PersonalData::Retained,
+    Audit::Changes(&[AuditedKind {
+        prefix: "",
+        fields: Some("/definition"),
+        actions: ["virtual.put", "virtual.put", "virtual.remove"],
+    }]),
+);
 
 /// The keeper of virtual servers under this path, and the handle to it.
 pub fn child(system: &System, path: ActorPath, store: &Store) -> (ChildSpec, VirtualServersHandle) {
@@ -61,7 +72,7 @@ pub fn child(system: &System, path: ActorPath, store: &Store) -> (ChildSpec, Vir
 
 /// The tree of virtual servers.
 pub(super) fn tree(store: &Store) -> ReplicatedTree<VirtualServer> {
-    store.replicated(VIRTUAL_SERVERS_TREE, SCHEMA_VERSION)
+    store.replicated(VIRTUAL_SERVERS_TREE, SCHEMA_VERSION, LIFE_CYCLE)
 }
 
 fn read(tree: &ReplicatedTree<VirtualServer>) -> Result<VirtualServers, StoreError> {

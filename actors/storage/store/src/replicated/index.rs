@@ -205,13 +205,14 @@ mod tests {
     #![allow(clippy::unwrap_used)]
     use super::*;
     use crate::RecordBatch;
+    use crate::life_cycle::LifeCycle;
     use crate::replicated::LogIndex;
 
     /// A name and a colour.
     type Thing = (String, String);
 
     fn by_colour(store: &Store) -> Index<Thing> {
-        let things = store.replicated::<Thing>("things", 1);
+        let things = store.replicated::<Thing>("things", 1, LifeCycle::TEST);
         things
             .indexed(|(name, colour)| vec![format!("{colour}/{name}")])
             .unwrap()
@@ -223,7 +224,10 @@ mod tests {
 
     /// Applies an entry that paints things, or removes those without a colour.
     fn paint(store: &Store, entry: u8, changes: &[(&str, &str)]) {
-        let (things, mut batch) = (store.replicated::<Thing>("things", 1), RecordBatch::default());
+        let (things, mut batch) = (
+            store.replicated::<Thing>("things", 1, LifeCycle::TEST),
+            RecordBatch::default(),
+        );
         for &(name, colour) in changes {
             match colour {
                 "" => things.remove_into(&mut batch, name),

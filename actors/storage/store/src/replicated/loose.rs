@@ -57,6 +57,24 @@ impl LooseRecord {
 }
 
 impl Store {
+    /// The records of a replicated tree that have one of these texts at a JSON pointer.
+    ///
+    /// # Errors
+    /// When the engine cannot read.
+    pub fn records_with(
+        &self,
+        tree: &'static str,
+        pointer: &str,
+        texts: &[String],
+    ) -> Result<Vec<LooseRecord>, StoreError> {
+        let mut records = self.loose_records(tree, "")?;
+        records.retain(|record| {
+            let found = record.value.pointer(pointer).and_then(|found| found.as_str());
+            texts.iter().any(|text| Some(text.as_str()) == found)
+        });
+        Ok(records)
+    }
+
     /// The records of a replicated tree whose keys begin with `prefix`, except damaged ones.
     ///
     /// # Errors

@@ -15,6 +15,7 @@ use super::core::Applying;
 use super::tree::{ReplicatedTree, WRITE_WITHIN};
 use crate::engine::EngineError;
 use crate::envelope::{self, RecordAddress};
+use crate::life_cycle::{Audit, LifeCycle, PersonalData, Restore};
 use crate::{Change, Store, StoreError};
 
 const TREE: &str = "staged_batch";
@@ -23,12 +24,14 @@ const PIECE_BYTES_MAX: usize = 90 * 1024;
 /// How long a batch of any size waits for its turn, and is repeated after conflicts of its addition.
 const REPEATED_WITHIN: Duration = Duration::from_secs(60);
 
+const LIFE_CYCLE: LifeCycle = LifeCycle::new(Restore::Replace, PersonalData::None, Audit::None);
+
 /// A batch as JSON, with its records in Base64.
 type Packed = (Vec<RecordGuard>, Vec<(String, String, Option<String>)>);
 
 /// The tree of the pieces, for the list of all trees.
 pub fn staged_tree(store: &Store) -> ReplicatedTree<String> {
-    store.replicated(TREE, 1)
+    store.replicated(TREE, 1, LIFE_CYCLE)
 }
 
 impl Store {

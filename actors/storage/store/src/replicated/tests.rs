@@ -6,6 +6,7 @@ use troupe_protocol::error::{Code, Coded};
 use troupe_runtime::testkit::soon;
 
 use super::*;
+use crate::life_cycle::{LifeCycle, PersonalData};
 use crate::{Change, KEY_BYTES_MAX, RawChange, Store, StoreError};
 
 fn put<V: Serialize + DeserializeOwned + Send + Sync + 'static>(
@@ -27,13 +28,13 @@ async fn without_a_log_a_write_is_there_after_a_restart() {
     let folder = tempfile::tempdir().unwrap();
     {
         let store = Store::open(folder.path()).unwrap();
-        let numbers = store.replicated::<u64>("numbers", 1);
+        let numbers = store.replicated::<u64>("numbers", 1, LifeCycle::TEST);
         numbers.put("a", &1).await.unwrap();
         numbers.put("b", &2).await.unwrap();
         numbers.remove("a").await.unwrap();
     }
     let store = Store::open(folder.path()).unwrap();
-    let numbers = store.replicated::<u64>("numbers", 1);
+    let numbers = store.replicated::<u64>("numbers", 1, LifeCycle::TEST);
     assert_eq!(all(&numbers), [("b".to_owned(), 2)]);
     let report = store.verify().unwrap();
     assert_eq!(report.damaged, 0, "{report:?}");
@@ -43,8 +44,8 @@ async fn without_a_log_a_write_is_there_after_a_restart() {
 async fn trees_do_not_see_each_other_and_scans_keep_to_their_bounds() {
     let folder = tempfile::tempdir().unwrap();
     let store = Store::open(folder.path()).unwrap();
-    let numbers = store.replicated::<u64>("numbers", 1);
-    let more = store.replicated::<u64>("numbers.more", 1);
+    let numbers = store.replicated::<u64>("numbers", 1, LifeCycle::TEST);
+    let more = store.replicated::<u64>("numbers.more", 1, LifeCycle::TEST);
     let puts = ["a/1", "a/2", "a", "é"].map(|key| Change::Put(key.to_owned(), 1));
     numbers.batch(puts.into()).await.unwrap();
     more.put("a/1", &2).await.unwrap();
@@ -62,7 +63,7 @@ async fn trees_do_not_see_each_other_and_scans_keep_to_their_bounds() {
 async fn a_batch_happens_only_if_all_its_guards_hold() {
     let folder = tempfile::tempdir().unwrap();
     let store = Store::open(folder.path()).unwrap();
-    let numbers = store.replicated::<u64>("numbers", 1);
+    let numbers = store.replicated::<u64>("numbers", 1, LifeCycle::TEST);
     numbers.put("a", &1).await.unwrap();
     let seen = numbers.get_versioned("a").unwrap().unwrap();
     assert_eq!(Some(seen.version), numbers.version_of("a", &1));
@@ -90,7 +91,7 @@ async fn a_batch_happens_only_if_all_its_guards_hold() {
 async fn a_guard_sees_what_the_entries_before_it_in_the_same_step_have_done() {
     let folder = tempfile::tempdir().unwrap();
     let store = Store::open(folder.path()).unwrap();
-    let numbers = store.replicated::<u64>("numbers", 1);
+    let numbers = store.replicated::<u64>("numbers", 1, LifeCycle::TEST);
     let mut feed = store.follow(&["numbers"]);
     let first = |value| {
         let mut batch = put(&numbers, "a", value);
@@ -116,7 +117,7 @@ async fn a_store_with_a_log_takes_no_write_past_it() {
     let folder = tempfile::tempdir().unwrap();
     let store = Store::open(folder.path()).unwrap();
     store.replicated_state().apply(b"1", Vec::new()).unwrap();
-    let numbers = store.replicated::<u64>("numbers", 1);
+    let numbers = store.replicated::<u64>("numbers", 1, LifeCycle::TEST);
     assert_eq!(numbers.put("a", &1).await.unwrap_err().code(), Code::NoQuorum);
     store.end_replication();
     assert_eq!(numbers.put("a", &1).await.unwrap_err().code(), Code::NoQuorum);
@@ -132,7 +133,7 @@ async fn two_nodes_that_apply_the_same_batches_have_the_same_records_and_feeds()
     testkit::join(&stores);
     let trees = stores
         .each_ref()
-        .map(|store| store.replicated::<u64>("numbers", 1));
+        .map(|store| store.replicated::<u64>("numbers", 1, LifeCycle::TEST));
     let mut feed = stores[1].follow(&["numbers"]);
     let mut other = stores[1].follow(&["others"]);
     trees[0].put("a", &1).await.unwrap();
@@ -164,7 +165,7 @@ async fn two_nodes_that_apply_the_same_batches_have_the_same_records_and_feeds()
 async fn a_lagging_follower_reads_everything_again() {
     let folder = tempfile::tempdir().unwrap();
     let store = Store::open(folder.path()).unwrap();
-    let numbers = store.replicated::<u64>("numbers", 1);
+    let numbers = store.replicated::<u64>("numbers", 1, LifeCycle::TEST);
     let mut feed = store.follow(&["numbers"]);
     let state = store.replicated_state();
     for n in 0..5_000_u64 {
@@ -184,7 +185,7 @@ fn chunks(mut snapshot: ReplicatedSnapshot) -> Vec<Vec<u8>> {
 async fn writes_do_not_change_a_snapshot_in_progress() {
     let folder = tempfile::tempdir().unwrap();
     let store = Store::open(folder.path()).unwrap();
-    let texts = store.replicated::<String>("texts", 1);
+    let texts = store.replicated::<String>("texts", 1, LifeCycle::TEST);
     let state = store.replicated_state();
     let long = |n: u64| format!("{n:0>3000}");
     let mut written = 0;
@@ -220,8 +221,12 @@ async fn writes_do_not_change_a_snapshot_in_progress() {
 
     let other_folder = tempfile::tempdir().unwrap();
     let other = Store::open(other_folder.path()).unwrap();
-    other.replicated::<u64>("gone", 1).put("a", &1).await.unwrap();
-    let other_texts = other.replicated::<String>("texts", 1);
+    other
+        .replicated::<u64>("gone", 1, LifeCycle::TEST)
+        .put("a", &1)
+        .await
+        .unwrap();
+    let other_texts = other.replicated::<String>("texts", 1, LifeCycle::TEST);
     let mut feed = other.follow(&["texts"]);
     let mut installation = other.replicated_state().install().unwrap();
     for chunk in &chunks {
@@ -231,11 +236,22 @@ async fn writes_do_not_change_a_snapshot_in_progress() {
     installation.finish(LogIndex(500), b"500".to_vec()).await.unwrap();
     let installed: Vec<_> = other_texts.scan_prefix("").map(Result::unwrap).collect();
     assert_eq!(installed, expected);
-    assert!(other.replicated::<u64>("gone", 1).is_empty().unwrap());
+    assert!(
+        other
+            .replicated::<u64>("gone", 1, LifeCycle::TEST)
+            .is_empty()
+            .unwrap()
+    );
     assert_eq!(feed.drain(), Some(TreeChange::Everything));
     drop((other_texts, installed, feed, other));
     let again = Store::open(other_folder.path()).unwrap();
-    assert_eq!(again.replicated::<String>("texts", 1).len().unwrap(), 500);
+    assert_eq!(
+        again
+            .replicated::<String>("texts", 1, LifeCycle::TEST)
+            .len()
+            .unwrap(),
+        500
+    );
     assert_eq!(
         again.replicated_state().applied().unwrap().as_deref(),
         Some(b"500".as_slice())
@@ -247,7 +263,7 @@ async fn writes_do_not_change_a_snapshot_in_progress() {
 async fn a_snapshot_behind_whose_back_too_much_changes_is_given_up_and_takes_no_memory() {
     let folder = tempfile::tempdir().unwrap();
     let store = Store::open(folder.path()).unwrap();
-    let texts = store.replicated::<String>("texts", 1);
+    let texts = store.replicated::<String>("texts", 1, LifeCycle::TEST);
     let state = store.replicated_state();
     let write = |position: u64, key: u64| {
         let batch = put(&texts, &format!("{key:04}"), "x".repeat(3_000));
@@ -280,7 +296,7 @@ async fn a_snapshot_behind_whose_back_too_much_changes_is_given_up_and_takes_no_
 async fn an_installation_that_is_cut_off_or_damaged_leaves_the_state_as_it_was() {
     let folder = tempfile::tempdir().unwrap();
     let store = Store::open(folder.path()).unwrap();
-    let numbers = store.replicated::<u64>("numbers", 1);
+    let numbers = store.replicated::<u64>("numbers", 1, LifeCycle::TEST);
     let state = store.replicated_state();
     state
         .apply(b"1", vec![(LogIndex(1), put(&numbers, "a", 1))])
@@ -300,7 +316,13 @@ async fn an_installation_that_is_cut_off_or_damaged_leaves_the_state_as_it_was()
     assert_eq!(numbers.len().unwrap(), 2);
     drop((numbers, state, store));
     let store = Store::open(folder.path()).unwrap();
-    assert_eq!(store.replicated::<u64>("numbers", 1).len().unwrap(), 2);
+    assert_eq!(
+        store
+            .replicated::<u64>("numbers", 1, LifeCycle::TEST)
+            .len()
+            .unwrap(),
+        2
+    );
     assert_eq!(
         store.replicated_state().applied().unwrap().as_deref(),
         Some(b"2".as_slice())
@@ -311,7 +333,7 @@ async fn an_installation_that_is_cut_off_or_damaged_leaves_the_state_as_it_was()
 async fn a_batch_too_large_for_an_entry_of_the_log_is_refused() {
     let folder = tempfile::tempdir().unwrap();
     let store = Store::open(folder.path()).unwrap();
-    let texts = store.replicated::<String>("texts", 1);
+    let texts = store.replicated::<String>("texts", 1, LifeCycle::TEST);
     let mut batch = RecordBatch::default();
     for key in ["a", "b", "c"] {
         texts.put_into(&mut batch, key, &"x".repeat(80_000)).unwrap();
@@ -324,8 +346,8 @@ async fn the_records_of_a_former_tree_move_once_and_wherever_it_is_cut_off() {
     const TREES: &[&str] = &["numbers", "texts", "none"];
     let folder = tempfile::tempdir().unwrap();
     let store = Store::open(folder.path()).unwrap();
-    let former = store.tree::<u64>("numbers", 1).unwrap();
-    let texts = store.tree::<String>("texts", 3).unwrap();
+    let former = store.tree::<u64>("numbers", 1, PersonalData::None).unwrap();
+    let texts = store.tree::<String>("texts", 3, PersonalData::None).unwrap();
     for n in 0..3_000_u64 {
         former
             .batch(vec![Change::Put(format!("{n:05}"), n)])
@@ -335,7 +357,7 @@ async fn the_records_of_a_former_tree_move_once_and_wherever_it_is_cut_off() {
     let large = (0..20).map(|n| Change::Put(format!("{n:02}"), "x".repeat(40_000)));
     texts.batch(large.collect()).await.unwrap();
     // As if an attempt had been cut off after a part was copied.
-    let numbers = store.replicated::<u64>("numbers", 1);
+    let numbers = store.replicated::<u64>("numbers", 1, LifeCycle::TEST);
     numbers.put("00007", &7).await.unwrap();
     let mut feed = store.follow(&["numbers"]);
 
@@ -343,7 +365,7 @@ async fn the_records_of_a_former_tree_move_once_and_wherever_it_is_cut_off() {
     assert!(former.is_empty().unwrap() && texts.is_empty().unwrap());
     let expected: Vec<_> = (0..3_000_u64).map(|n| (format!("{n:05}"), n)).collect();
     assert_eq!(all(&numbers), expected);
-    let moved = store.replicated::<String>("texts", 3);
+    let moved = store.replicated::<String>("texts", 3, LifeCycle::TEST);
     assert_eq!(moved.get("19").unwrap().unwrap().len(), 40_000);
     assert!(feed.drain().is_some());
 
@@ -357,7 +379,7 @@ async fn the_records_of_a_former_tree_move_once_and_wherever_it_is_cut_off() {
 async fn a_damaged_record_is_named_with_the_tree_it_is_in() {
     let folder = tempfile::tempdir().unwrap();
     let store = Store::open(folder.path()).unwrap();
-    let numbers = store.replicated::<u64>("numbers", 1);
+    let numbers = store.replicated::<u64>("numbers", 1, LifeCycle::TEST);
     numbers.put("a", &1).await.unwrap();
     numbers.put("b", &2).await.unwrap();
     let raw = store.inner.engine.tree(RAW_TREES[0]).unwrap();
@@ -382,7 +404,7 @@ async fn a_damaged_record_is_named_with_the_tree_it_is_in() {
 async fn a_batch_with_a_key_that_no_record_can_have_is_refused_in_changes_and_in_guards() {
     let folder = tempfile::tempdir().unwrap();
     let store = Store::open(folder.path()).unwrap();
-    let numbers = store.replicated::<u64>("numbers", 1);
+    let numbers = store.replicated::<u64>("numbers", 1, LifeCycle::TEST);
     let (longest, too_long) = ("k".repeat(KEY_BYTES_MAX), "k".repeat(KEY_BYTES_MAX + 1));
     for (key, is_possible) in [(longest, true), (too_long, false)] {
         let (mut guarded, mut removal) = (put(&numbers, "a", 1), RecordBatch::default());

@@ -74,6 +74,7 @@ mod tests {
     #![allow(clippy::unwrap_used)]
     use super::super::records_of_chunk;
     use super::*;
+    use crate::life_cycle::LifeCycle;
     use crate::{RecordBatch, Store};
 
     #[test]
@@ -81,7 +82,7 @@ mod tests {
         let folder = tempfile::tempdir().unwrap();
         let tree = Store::open(folder.path())
             .unwrap()
-            .replicated::<u32>("numbers", 3);
+            .replicated::<u32>("numbers", 3, LifeCycle::TEST);
         let mut batch = RecordBatch::default();
         tree.put_into(&mut batch, "one", &1).unwrap();
         tree.put_into(&mut batch, "two", &2).unwrap();

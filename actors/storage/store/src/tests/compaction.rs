@@ -9,6 +9,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use super::damage::copy_folder;
 use crate::compaction::{DRAFT_FOLDER, REPLACED_FOLDER};
+use crate::life_cycle::{LifeCycle, PersonalData};
 use crate::replicated::LogIndex;
 use crate::sled_engine::{FORMER_SEGMENT_BYTES, SEGMENT_BYTES, SledEngine};
 use crate::*;
@@ -30,7 +31,7 @@ fn has_leftovers(folder: &Path) -> bool {
 }
 
 fn texts(store: &Store) -> TypedTree<String> {
-    store.tree("texts", 1).unwrap()
+    store.tree("texts", 1, PersonalData::None).unwrap()
 }
 
 fn all(store: &Store) -> Vec<(String, String)> {
@@ -94,7 +95,7 @@ async fn a_snapshot_that_is_being_installed_stays_and_the_state_before_it_goes()
         let folder = tempfile::tempdir().unwrap();
         let store = Store::open(folder.path()).unwrap();
         let mut batch = RecordBatch::default();
-        let values = store.replicated::<String>("values", 1);
+        let values = store.replicated::<String>("values", 1, LifeCycle::TEST);
         values.put_into(&mut batch, "a", &value.to_owned()).unwrap();
         let applied = store.replicated_state().apply(&[1], vec![(LogIndex(1), batch)]);
         assert!(applied.unwrap()[0].is_ok());
@@ -112,7 +113,10 @@ async fn a_snapshot_that_is_being_installed_stays_and_the_state_before_it_goes()
     assert!(is_in_files(folder.path(), MARK));
     store.compact().await.unwrap();
     assert!(!is_in_files(folder.path(), MARK));
-    let value = store.replicated::<String>("values", 1).get("a").unwrap();
+    let value = store
+        .replicated::<String>("values", 1, LifeCycle::TEST)
+        .get("a")
+        .unwrap();
     assert_eq!(value.as_deref(), Some("new"));
 }
 
@@ -161,7 +165,7 @@ async fn writers_and_readers_lose_nothing_meanwhile() {
     };
     // Each step adds a record, and removes every second one again.
     let write = async {
-        let steps = store.tree::<u64>("steps", 1).unwrap();
+        let steps = store.tree::<u64>("steps", 1, PersonalData::None).unwrap();
         let mut step = 0_u64;
         while !is_done.load(Ordering::SeqCst) {
             for number in [step, step + 1] {
@@ -177,7 +181,7 @@ async fn writers_and_readers_lose_nothing_meanwhile() {
     drop(store);
     let steps = Store::open(folder.path())
         .unwrap()
-        .tree::<u64>("steps", 1)
+        .tree::<u64>("steps", 1, PersonalData::None)
         .unwrap();
     let found: Vec<u64> = steps.scan_prefix("").map(|record| record.unwrap().1).collect();
     assert_eq!(found, (1..end).step_by(2).collect::<Vec<_>>());

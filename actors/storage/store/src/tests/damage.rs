@@ -7,6 +7,7 @@ use std::path::Path;
 
 use troupe_protocol::error::{Code, Coded};
 
+use crate::life_cycle::PersonalData;
 use crate::*;
 
 const RECORDS: u32 = 400;
@@ -22,7 +23,7 @@ fn value(n: u32) -> String {
 /// A store with some records, closed again.
 async fn filled(folder: &Path) {
     let store = Store::open(folder).unwrap();
-    let texts = store.tree::<String>("texts", 1).unwrap();
+    let texts = store.tree::<String>("texts", 1, PersonalData::None).unwrap();
     for n in (0..RECORDS).step_by(4) {
         let changes = (n..n + 4).map(|n| Change::Put(key(n), value(n))).collect();
         texts.batch(changes).await.unwrap();
@@ -96,7 +97,11 @@ async fn a_start_that_was_cut_off_at_any_byte_of_the_snapshot_does_not_keep_the_
             Store::open(folder.path()).unwrap_or_else(|error| panic!("after {bytes_written} bytes: {error}"));
         assert!(!unfinished.exists());
         assert_eq!(
-            store.tree::<String>("texts", 1).unwrap().len().unwrap(),
+            store
+                .tree::<String>("texts", 1, PersonalData::None)
+                .unwrap()
+                .len()
+                .unwrap(),
             RECORDS as usize
         );
     }
@@ -110,7 +115,7 @@ async fn without_the_last_snapshots_a_database_comes_back_as_it_was() {
     // Enough for segments to be used again, in several runs.
     for run in 0..6 {
         let store = Store::open(folder.path()).unwrap();
-        let texts = store.tree::<String>("texts", 1).unwrap();
+        let texts = store.tree::<String>("texts", 1, PersonalData::None).unwrap();
         for n in 0..60 {
             texts.put(&key(n % 20), &large(run * 100 + n)).await.unwrap();
         }
@@ -141,7 +146,7 @@ async fn without_the_last_snapshots_a_database_comes_back_as_it_was() {
             .unwrap();
         }
         let store = Store::open(copy.path()).unwrap();
-        let texts = store.tree::<String>("texts", 1).unwrap();
+        let texts = store.tree::<String>("texts", 1, PersonalData::None).unwrap();
         for n in 0..20 {
             assert_eq!(
                 texts.get(&key(n)).unwrap(),
@@ -200,7 +205,10 @@ async fn an_earlier_state_of_the_database_is_noticed() {
 async fn a_damaged_record_is_named() {
     let folder = tempfile::tempdir().unwrap();
     let store = Store::open(folder.path()).unwrap();
-    let texts = store.tree::<String>("texts", 1).unwrap().strict();
+    let texts = store
+        .tree::<String>("texts", 1, PersonalData::None)
+        .unwrap()
+        .strict();
     texts.put("a", &"fine".to_owned()).await.unwrap();
     let raw = store.inner.engine.tree("texts").unwrap();
     let mut record = raw.get(b"a").unwrap().unwrap();
@@ -238,7 +246,7 @@ async fn no_flipped_bit_loses_a_record_silently() {
     assert_eq!(
         Store::open(untouched.path())
             .unwrap()
-            .tree::<String>("texts", 1)
+            .tree::<String>("texts", 1, PersonalData::None)
             .unwrap()
             .len()
             .unwrap(),
@@ -257,7 +265,10 @@ async fn no_flipped_bit_loses_a_record_silently() {
                 continue;
             }
         };
-        let texts = store.tree::<String>("texts", 1).unwrap().strict();
+        let texts = store
+            .tree::<String>("texts", 1, PersonalData::None)
+            .unwrap()
+            .strict();
         let mut errors = 0;
         for n in 0..RECORDS {
             match texts.get(&key(n)) {

@@ -17,6 +17,7 @@ use serde::{Deserialize, Serialize};
 use tokio::sync::Semaphore;
 use troupe_runtime::testkit::PATIENCE;
 
+use crate::life_cycle::PersonalData;
 use crate::*;
 
 /// How often a test kills its writer; more often with `TROUPE_KILLS`, as in `make faults`.
@@ -82,8 +83,8 @@ impl Trees {
     fn open(folder: &Path) -> Self {
         let store = Store::open(folder).unwrap();
         Self {
-            entries: store.tree("entries", 1).unwrap(),
-            pairs: store.tree("pairs", 1).unwrap(),
+            entries: store.tree("entries", 1, PersonalData::None).unwrap(),
+            pairs: store.tree("pairs", 1, PersonalData::None).unwrap(),
             store,
         }
     }

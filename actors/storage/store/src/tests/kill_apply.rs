@@ -10,6 +10,7 @@ use std::process::{Command, Stdio};
 use std::time::Duration;
 
 use super::kill;
+use crate::life_cycle::LifeCycle;
 use crate::replicated::{LogIndex, RecordBatch};
 use crate::*;
 
@@ -33,7 +34,10 @@ fn batch(store: &Store, index: u64) -> RecordBatch {
 type Note = (u64, String);
 
 fn trees(store: &Store) -> (ReplicatedTree<u64>, ReplicatedTree<Note>) {
-    (store.replicated("counts", 1), store.replicated("notes", 1))
+    (
+        store.replicated("counts", 1, LifeCycle::TEST),
+        store.replicated("notes", 1, LifeCycle::TEST),
+    )
 }
 
 pub(super) fn applied(store: &Store) -> u64 {

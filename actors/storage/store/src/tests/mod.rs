@@ -17,6 +17,7 @@ use serde::{Deserialize, Serialize};
 use troupe_protocol::error::{Code, Coded};
 
 use super::*;
+use crate::life_cycle::PersonalData;
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 struct Server {
@@ -40,7 +41,7 @@ async fn records_survive_a_restart() {
     let folder = tempfile::tempdir().unwrap();
     {
         let store = Store::open(folder.path()).unwrap();
-        let servers = store.tree::<Server>("servers", 1).unwrap();
+        let servers = store.tree::<Server>("servers", 1, PersonalData::None).unwrap();
         servers.put("time", &server("time", 1)).await.unwrap();
         servers.put("time", &server("time", 2)).await.unwrap();
         servers.put("git", &server("git", 0)).await.unwrap();
@@ -48,7 +49,7 @@ async fn records_survive_a_restart() {
         assert_eq!(servers.get("time").unwrap(), Some(server("time", 2)));
     }
     let store = Store::open(folder.path()).unwrap();
-    let servers = store.tree::<Server>("servers", 1).unwrap();
+    let servers = store.tree::<Server>("servers", 1, PersonalData::None).unwrap();
     assert_eq!(servers.get("time").unwrap(), Some(server("time", 2)));
     assert_eq!(servers.get("git").unwrap(), None);
     assert_eq!(servers.len().unwrap(), 1);
@@ -60,7 +61,7 @@ async fn scans_walk_both_ways_and_keep_to_their_bounds() {
     let folder = tempfile::tempdir().unwrap();
     let servers = Store::open(folder.path())
         .unwrap()
-        .tree::<Server>("servers", 1)
+        .tree::<Server>("servers", 1, PersonalData::None)
         .unwrap();
     let puts = ["a/1", "a/2", "a/é", "b", "a"].map(|key| Change::Put(key.to_owned(), server(key, 0)));
     servers.batch(puts.into()).await.unwrap();
@@ -78,7 +79,7 @@ async fn a_record_that_is_too_large_is_refused_and_the_largest_stay_in_the_datab
     let folder = tempfile::tempdir().unwrap();
     let texts = Store::open(folder.path())
         .unwrap()
-        .tree::<String>("texts", 1)
+        .tree::<String>("texts", 1, PersonalData::None)
         .unwrap();
     let largest = "x".repeat(RECORD_BYTES_MAX - 11);
     let error = texts.put("above", &format!("{largest}x")).await.unwrap_err();
@@ -105,7 +106,7 @@ async fn a_batch_is_refused_whole_when_one_record_is_too_large() {
     let folder = tempfile::tempdir().unwrap();
     let texts = Store::open(folder.path())
         .unwrap()
-        .tree::<String>("texts", 1)
+        .tree::<String>("texts", 1, PersonalData::None)
         .unwrap();
     let changes = vec![
         Change::Put("a".into(), "1".into()),
@@ -123,7 +124,7 @@ async fn a_whole_catalogue_fits_one_batch() {
     let folder = tempfile::tempdir().unwrap();
     let texts = Store::open(folder.path())
         .unwrap()
-        .tree::<String>("texts", 1)
+        .tree::<String>("texts", 1, PersonalData::None)
         .unwrap();
     let changes = (0..2500)
         .map(|n| Change::Put(format!("{n:05}"), "x".repeat(4000)))
@@ -141,13 +142,16 @@ async fn an_earlier_schema_is_migrated_and_a_later_one_refused() {
     let folder = tempfile::tempdir().unwrap();
     let store = Store::open(folder.path()).unwrap();
     store
-        .tree::<Earlier>("servers", 1)
+        .tree::<Earlier>("servers", 1, PersonalData::None)
         .unwrap()
         .put("time", &Earlier { title: "Time".into() })
         .await
         .unwrap();
 
-    let without_migration = store.tree::<Server>("servers", 2).unwrap().strict();
+    let without_migration = store
+        .tree::<Server>("servers", 2, PersonalData::None)
+        .unwrap()
+        .strict();
     let error = without_migration.get("time").unwrap_err();
     assert!(
         matches!(error, StoreError::Migration { from: 1, to: 2, .. })
@@ -163,7 +167,7 @@ async fn an_earlier_schema_is_migrated_and_a_later_one_refused() {
     assert_eq!(present.get("time").unwrap(), Some(server("Time", 0)));
     present.put("time", &server("Time", 1)).await.unwrap();
     let error = store
-        .tree::<Earlier>("servers", 1)
+        .tree::<Earlier>("servers", 1, PersonalData::None)
         .unwrap()
         .strict()
         .get("time")

@@ -8,6 +8,7 @@ use std::path::Path;
 
 use troupe_protocol::error::{Code, Coded};
 
+use crate::life_cycle::PersonalData;
 use crate::sled_engine::{FORMER_SEGMENT_BYTES, SEGMENT_BYTES, SledEngine};
 use crate::*;
 
@@ -23,7 +24,7 @@ fn texts(folder: &Path) -> TypedTree<String> {
 
 fn opened(folder: &Path) -> (Store, TypedTree<String>) {
     let store = Store::open(folder).unwrap();
-    let texts = store.tree("texts", 1).unwrap();
+    let texts = store.tree("texts", 1, PersonalData::None).unwrap();
     (store, texts)
 }
 

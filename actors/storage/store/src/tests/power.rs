@@ -6,6 +6,7 @@
 use std::path::Path;
 
 use super::{kill, kill_apply};
+use crate::life_cycle::LifeCycle;
 use crate::power_cut::{Recording, cuts_wanted, seed};
 use crate::replicated::{LogIndex, RecordBatch};
 use crate::{ReplicatedTree, Store};
@@ -81,7 +82,7 @@ fn value(index: u64) -> String {
 }
 
 fn values(store: &Store) -> ReplicatedTree<String> {
-    store.replicated("values", 1)
+    store.replicated("values", 1, LifeCycle::TEST)
 }
 
 /// Installs snapshots of some megabytes, one after the other, while log entries and a vote are written; opens the store again

@@ -6,6 +6,7 @@ use troupe_protocol::record::{TreeScope, UnreadableRecord};
 use troupe_runtime::testkit::{PATIENCE, eventually};
 
 use crate::engine::RawChange;
+use crate::life_cycle::{LifeCycle, PersonalData};
 use crate::replicated::{RAW_TREES, RecordBytes, RecordChange, raw_key, records_of_chunk};
 use crate::{ReplicatedTree, Store, StoreError, TypedTree, UnreadableRecordError, WriteError};
 
@@ -24,13 +25,13 @@ async fn bed() -> Bed {
     let store = Store::open(folder.path()).unwrap();
     for (key, schema) in [("a", 1), ("b", LATER), ("c", 1)] {
         store
-            .tree::<u64>("local", schema)
+            .tree::<u64>("local", schema, PersonalData::None)
             .unwrap()
             .put(key, &7)
             .await
             .unwrap();
         store
-            .replicated::<u64>("shared", schema)
+            .replicated::<u64>("shared", schema, LifeCycle::TEST)
             .put(key, &7)
             .await
             .unwrap();
@@ -42,8 +43,8 @@ async fn bed() -> Bed {
         raw.apply(vec![RawChange::Put { key, value }]).unwrap();
     }
     Bed {
-        local: store.tree("local", 1).unwrap(),
-        replicated: store.replicated("shared", 1),
+        local: store.tree("local", 1, PersonalData::None).unwrap(),
+        replicated: store.replicated("shared", 1, LifeCycle::TEST),
         store,
         _folder: folder,
     }
@@ -106,7 +107,7 @@ async fn a_write_does_not_replace_an_unreadable_record() {
     }
     bed.local.put("a", &1).await.unwrap();
     bed.replicated.put("d", &1).await.unwrap();
-    let later = bed.store.replicated::<u64>("shared", LATER);
+    let later = bed.store.replicated::<u64>("shared", LATER, LifeCycle::TEST);
     assert_eq!(later.get("b").unwrap(), Some(7), "it is as it was");
 }
 
@@ -161,9 +162,9 @@ async fn an_unreadable_record_can_be_exported_and_removed() {
 #[tokio::test]
 async fn what_the_log_applies_and_a_snapshot_brings_is_inspected() {
     let bed = bed().await;
-    let later = bed.store.replicated::<u64>("shared", LATER);
+    let later = bed.store.replicated::<u64>("shared", LATER, LifeCycle::TEST);
     later.put("e", &1).await.unwrap();
-    let _present = bed.store.replicated::<u64>("shared", 1);
+    let _present = bed.store.replicated::<u64>("shared", 1, LifeCycle::TEST);
     let applied = later.clone();
     applied.put("f", &1).await.unwrap();
     let named = bed.store.unreadable_records().unwrap();
@@ -172,7 +173,7 @@ async fn what_the_log_applies_and_a_snapshot_brings_is_inspected() {
     let mut snapshot = bed.store.replicated_state().snapshot().unwrap();
     let folder = tempfile::tempdir().unwrap();
     let other = Store::open(folder.path()).unwrap();
-    let tree = other.replicated::<u64>("shared", 1);
+    let tree = other.replicated::<u64>("shared", 1, LifeCycle::TEST);
     let mut installation = other.replicated_state().install().unwrap();
     while let Some(chunk) = snapshot.next_chunk().unwrap() {
         let intact = records_of_chunk(&chunk).unwrap();
@@ -198,7 +199,7 @@ async fn what_the_log_applies_and_a_snapshot_brings_is_inspected() {
 #[tokio::test]
 async fn a_damaged_record_of_a_former_tree_stays_behind() {
     let bed = bed().await;
-    let _present = bed.store.replicated::<u64>("local", 1);
+    let _present = bed.store.replicated::<u64>("local", 1, LifeCycle::TEST);
     assert_eq!(bed.store.adopt_former_trees(&["local"]).await.unwrap(), 2);
     assert_eq!(bed.store.adopt_former_trees(&["local"]).await.unwrap(), 0);
     let named = bed.store.unreadable_records().unwrap();

@@ -32,7 +32,7 @@ use troupe_protocol::{
 };
 use troupe_runtime::Deadline;
 
-pub use history::{copy_here, copy_history};
+pub use history::ApiPeers;
 pub use merge::{Located, audit, calls, dead_letters, joined, located, log_lines, trace, traces};
 pub use troupe_edge::state::closing::close;
 

@@ -4,13 +4,12 @@ use base64::{Engine, engine::general_purpose::URL_SAFE_NO_PAD};
 use http::HeaderMap;
 use troupe_edge::{ApiError, ApiResult};
 use troupe_identity::access::CodeTerms;
-use troupe_identity::client::site_of;
+use troupe_identity::client::{RequestingClient, site_of};
 use troupe_protocol::{
     access::{Consent, Grant},
     address::is_on_this_machine,
     error::Code,
 };
-use url::Url;
 
 pub use super::error::{Kind, OauthError};
 use super::parameters::{DEFAULT_ADDRESS, Parameters};
@@ -22,10 +21,8 @@ const SHA_256_BYTES: usize = 32;
 pub struct Authorization {
     parameters: Parameters,
     issuer: String,
-    redirect_uri: Url,
     client_id: String,
-    client_name: String,
-    site: String,
+    client: RequestingClient,
 }
 
 impl Authorization {
@@ -34,14 +31,14 @@ impl Authorization {
         let invalid = |error: OauthError| ApiError::new(Code::InvalidField, error.description);
         let parameters = Parameters::parse(query.as_bytes()).map_err(invalid)?;
         let client_id = parameters.require("client_id").map_err(invalid)?.to_owned();
-        let client = state.oauth_clients.find(&client_id).await?;
-        let redirect_uri = client.redirect_uri(parameters.get("redirect_uri"))?;
+        let client = state
+            .oauth_clients
+            .requesting(&client_id, parameters.get("redirect_uri"))
+            .await?;
         Ok(Self {
             issuer: state.address.issuer_for(headers),
-            site: site_of(&client_id, &redirect_uri),
-            client_name: client.name().to_owned(),
             parameters,
-            redirect_uri,
+            client,
             client_id,
         })
     }
@@ -49,7 +46,7 @@ impl Authorization {
     /// What the client asks for, or why no person can approve it.
     pub fn terms(&self, state: &ApiState) -> Result<(Grant, CodeTerms), OauthError> {
         let parameters = &self.parameters;
-        if let Some(reason) = state.site_refusal(&self.site) {
+        if let Some(reason) = state.site_refusal(&self.client.site) {
             return Err(Kind::AccessDenied.because(reason));
         }
         if parameters.require("response_type")? != "code" {
@@ -64,13 +61,14 @@ impl Authorization {
         }
         let grant = Grant {
             client_id: self.client_id.clone(),
-            client_name: self.client_name.clone(),
-            site: self.site.clone(),
+            client_name: self.client.name.clone(),
+            site: self.client.site.clone(),
             address: self.address()?,
         };
         let code = CodeTerms {
-            redirect_uri: self.redirect_uri.to_string(),
+            redirect_uri: self.client.redirect_uri.to_string(),
             challenge: challenge.to_owned(),
+            document: self.client.document.clone(),
         };
         Ok((grant, code))
     }
@@ -80,24 +78,25 @@ impl Authorization {
         Ok(address.unwrap_or_else(|| DEFAULT_ADDRESS.to_owned()))
     }
 
-    /// What the consent page shows.
-    pub fn consent(&self, refusal: Option<OauthError>) -> Consent {
+    /// What the consent page shows: the servers that the client would reach, or a refusal.
+    pub fn consent(&self, servers: Result<Vec<String>, OauthError>) -> Consent {
         let address = self.address().unwrap_or_default();
-        let is_of_app = !matches!(self.redirect_uri.scheme(), "http" | "https");
+        let is_of_app = !matches!(self.client.redirect_uri.scheme(), "http" | "https");
         Consent {
-            client_name: self.client_name.clone(),
-            site: self.site.clone(),
-            redirect_site: site_of("", &self.redirect_uri),
-            is_local: is_of_app || is_on_this_machine(&self.redirect_uri),
+            client_name: self.client.name.clone(),
+            site: self.client.site.clone(),
+            redirect_site: site_of("", &self.client.redirect_uri),
+            is_local: is_of_app || is_on_this_machine(&self.client.redirect_uri),
             address: format!("{}{address}", self.issuer),
-            return_url: refusal.as_ref().map(|error| self.redirect(Err(error))),
-            refusal: refusal.map(|error| error.description),
+            return_url: servers.as_ref().err().map(|error| self.redirect(Err(error))),
+            refusal: servers.as_ref().err().map(|error| error.description.clone()),
+            servers: servers.unwrap_or_default(),
         }
     }
 
     /// The URL that brings the client its code or an error.
     pub fn redirect(&self, outcome: Result<&str, &OauthError>) -> String {
-        let mut url = self.redirect_uri.clone();
+        let mut url = self.client.redirect_uri.clone();
         let mut query = url.query_pairs_mut();
         match outcome.map_err(OauthError::fields) {
             Ok(code) => query.append_pair("code", code),

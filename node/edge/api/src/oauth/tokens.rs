@@ -9,6 +9,7 @@ use http::{HeaderMap, header};
 use percent_encoding::percent_decode_str;
 use secrecy::ExposeSecret;
 use serde_json::{Value, json};
+use troupe_identity::access::AuthenticatedClient;
 use troupe_identity::client::{ClientProof, client_id_of_assertion};
 use troupe_protocol::access::{Grant, Principal};
 
@@ -34,7 +35,7 @@ pub async fn issue(State(state): State<ApiState>, request: Request) -> Result<Js
             return Err(Kind::UnsupportedGrantType.because(reason));
         }
     };
-    let Some((grant, principal)) = form.grant_of(&state, presented).await? else {
+    let Some((grant, principal, client)) = form.grant_of(&state, presented).await? else {
         return Err(unknown_grant(&state, client_id).await);
     };
     check_usable(&state, &grant, principal)?;
@@ -48,10 +49,10 @@ pub async fn issue(State(state): State<ApiState>, request: Request) -> Result<Js
         Some(verifier) => {
             state
                 .access
-                .redeem_code(presented, client_id, redirect_uri, verifier)
+                .redeem_code(presented, client, redirect_uri, verifier)
                 .await?
         }
-        None => state.access.renew_grant(presented, client_id).await?,
+        None => state.access.renew_grant(presented, client).await?,
     };
     Ok(Json(json!({
         "access_token": tokens.access.expose_secret(),
@@ -128,7 +129,7 @@ impl Form {
         &self,
         state: &ApiState,
         presented: &str,
-    ) -> Result<Option<(Grant, Option<Principal>)>, OauthError> {
+    ) -> Result<Option<(Grant, Option<Principal>, AuthenticatedClient)>, OauthError> {
         let Some((grant, principal)) = state.access.grant_of(presented).await? else {
             return Ok(None);
         };
@@ -138,11 +139,11 @@ impl Form {
         let endpoints = ["", TOKEN_PATH, REVOCATION_PATH].map(|path| format!("{}{path}", self.issuer));
         let audiences = endpoints.each_ref().map(String::as_str);
         let proof = self.proof()?;
-        state
+        let client = state
             .oauth_clients
-            .authenticate(&self.client_id, proof, &audiences)
+            .authenticate(&self.client_id, presented, proof, &audiences)
             .await?;
-        Ok(Some((grant, principal)))
+        Ok(Some((grant, principal, client)))
     }
 
     fn proof(&self) -> Result<ClientProof, OauthError> {

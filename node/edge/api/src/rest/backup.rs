@@ -124,6 +124,9 @@ impl Write for Outgoing<'_> {
 struct RestoreQuery {
     /// Required value: `replace-everything`. It confirms that the backup replaces the data of the cluster.
     confirm: Option<String>,
+    /// `true` brings back the keys that were revoked or rotated after the backup, and the users who were deactivated.
+    /// Erased users never return.
+    undo_withdrawals: Option<bool>,
 }
 
 /// Replaces all servers, users, keys, access rules, limits, secrets, conversations and documents with those of a
@@ -150,12 +153,17 @@ async fn restore(
         return Err(ApiError::new(Code::ConfirmationMissing, detail));
     }
     let audited = state.auditing(&caller, "cluster.restore", "");
-    let done = replace(&state, &caller, request).await;
+    let done = replace(&state, &caller, &query, request).await;
     audited.ended(&done.as_ref().map_err(ApiError::problem));
     done.map(Json)
 }
 
-async fn replace(state: &ApiState, caller: &Caller, request: Request) -> ApiResult<Restored> {
+async fn replace(
+    state: &ApiState,
+    caller: &Caller,
+    query: &RestoreQuery,
+    request: Request,
+) -> ApiResult<Restored> {
     let given_key = key_in(request.headers())?;
     let request = RestoreRequest {
         backup: receive(state, request).await?,
@@ -163,6 +171,7 @@ async fn replace(state: &ApiState, caller: &Caller, request: Request) -> ApiResu
         given_key,
         own_keys: own_passphrases(state),
         within: RESTORE_TIMEOUT,
+        undoes_withdrawals: query.undo_withdrawals == Some(true),
     };
     Ok(restored(state.backups.restore_to_the_end(request).await?))
 }
@@ -182,6 +191,7 @@ fn restored(summary: RestoreSummary) -> Restored {
         homes_incomplete: summary.homes_incomplete,
         keys_renamed: summary.keys_renamed.into_iter().map(renamed).collect(),
         keys_of_other_nodes: summary.keys_of_other_nodes,
+        withdrawals: Some(summary.withdrawals),
     }
 }
 

@@ -110,7 +110,10 @@ async fn command_member(
     }
     if matches!(command, MemberCommand::Drain) && caller.proof == Proof::Node {
         // The other node has drained the member, and chose this node for a copy.
-        everywhere::copy_here(&state, &caller, member.id).await?;
+        state
+            .removals
+            .copy_here(&everywhere::ApiPeers(&state, &caller), member.id)
+            .await?;
         return Ok(Json(state.cluster.status().await));
     }
     let (cluster, within) = (&state.cluster, state.work_deadline());
@@ -136,7 +139,10 @@ async fn command_member(
     audited.ended(&done.as_ref().and(emptied.as_ref()));
     done?;
     if is_drain {
-        everywhere::copy_history(&state, &caller, &member).await?;
+        state
+            .removals
+            .copy_history(&everywhere::ApiPeers(&state, &caller), &member)
+            .await?;
     }
     emptied?;
     Ok(Json(state.cluster.status().await))
@@ -209,10 +215,16 @@ async fn hand_over(state: &ApiState, caller: &Caller, member: &Member) -> ApiRes
             .record(event.unknown("the node began its own removal"));
     }
     // The member serves its clients during the slow steps. The second copy takes what was recorded meanwhile.
-    everywhere::copy_history(state, caller, member).await?;
+    state
+        .removals
+        .copy_history(&everywhere::ApiPeers(state, caller), member)
+        .await?;
     state.cluster.end_vote(member.id, state.work_deadline()).await?;
     everywhere::close(state, member.id).await;
-    everywhere::copy_history(state, caller, member).await
+    Ok(state
+        .removals
+        .copy_history(&everywhere::ApiPeers(state, caller), member)
+        .await?)
 }
 
 /// Fails while long calls run on a member, because its removal stops it.

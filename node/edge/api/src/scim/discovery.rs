@@ -1,20 +1,25 @@
 //! What the server says about itself: its features, its resources and their schemas.
 
+use axum::extract::State;
 use axum::response::Response;
 use scim_v2::schema_urns;
 use serde_json::{Value, json};
 use troupe_edge::{ApiError, ApiPath, ApiResult};
 use troupe_protocol::error::Code;
 
+use super::patch::OPERATIONS_MAX;
 use super::response::{PAGE_RESOURCES_MAX, respond, respond_list};
 use super::schema::{Attribute, Form, RESOURCES, Resource};
+use crate::state::ApiState;
 
-pub async fn features() -> Response {
+pub async fn features(State(state): State<ApiState>) -> Response {
+    let bytes_max = state.config.edge.body_bytes_max.count();
     respond(&json!({
         "schemas": [schema_urns::SERVICE_PROVIDER_CONFIG],
         "patch": { "supported": true },
         "filter": { "supported": true, "maxResults": PAGE_RESOURCES_MAX },
-        "bulk": { "supported": false, "maxOperations": 0, "maxPayloadSize": 0 },
+        // authentik divides a PATCH by these limits.
+        "bulk": { "supported": false, "maxOperations": OPERATIONS_MAX, "maxPayloadSize": bytes_max },
         "changePassword": { "supported": false },
         "sort": { "supported": false },
         "etag": { "supported": false },

@@ -15,12 +15,17 @@ mod schema;
 
 use axum::{
     Router,
+    extract::{Request, State},
+    middleware::{self, Next},
+    response::Response,
     routing::{get, post},
 };
+use http::{Method, StatusCode};
+use troupe_protocol::error::Problem;
 
 use crate::state::ApiState;
 
-pub fn routes() -> Router<ApiState> {
+pub fn routes(state: &ApiState) -> Router<ApiState> {
     let one = get(resources::show)
         .put(resources::replace)
         .patch(resources::change)
@@ -38,4 +43,25 @@ pub fn routes() -> Router<ApiState> {
         )
         .route("/scim/v2/{resources}/.search", post(resources::search))
         .route("/scim/v2/{resources}/{id}", one)
+        .route_layer(middleware::from_fn_with_state(state.clone(), report_refusal))
+}
+
+async fn report_refusal(State(state): State<ApiState>, request: Request, next: Next) -> Response {
+    let method = request.method().clone();
+    let uri = request.uri().clone();
+    let response = next.run(request).await;
+    let is_harmless = match response.status() {
+        // Providers ask whether something exists, and repeat deletions.
+        StatusCode::NOT_FOUND => method == Method::GET || method == Method::DELETE,
+        // They repeat the request.
+        status => status == StatusCode::TOO_MANY_REQUESTS || status.is_server_error(),
+    };
+    if !is_harmless && let Some(problem) = response.extensions().get::<Box<Problem>>() {
+        state.scim_reports.add(&format!(
+            "{method} {} was refused: {}",
+            uri.path(),
+            problem.detail
+        ));
+    }
+    response
 }

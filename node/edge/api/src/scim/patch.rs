@@ -14,7 +14,7 @@ use super::filter::{Condition, Unsupported};
 use super::schema::{Attribute, Form, Object, Resource, field, find, invalid_value, tidy};
 
 /// Each operation can pass over all members of a group.
-const OPERATIONS_MAX: usize = 1_000;
+pub const OPERATIONS_MAX: usize = 1_000;
 
 #[derive(Clone, Copy, PartialEq, Eq, strum::EnumString)]
 #[strum(ascii_case_insensitive)]

@@ -1,5 +1,7 @@
 //! The handlers for users and groups.
 
+use std::collections::BTreeSet;
+
 use axum::{
     extract::{FromRequestParts, State},
     response::{IntoResponse, Response},
@@ -91,12 +93,7 @@ pub async fn create(call: Call, ApiJson(body): ApiJson<Object>) -> ApiResult<Res
         .auditing(&call.caller, action, name.unwrap_or_default());
     let change = call.provision(None, attributes).await;
     let created = match change {
-        Ok(change) => call
-            .state
-            .access
-            .provision(&call.caller.principal, change)
-            .await
-            .map_err(ApiError::from),
+        Ok(change) => call.write(change).await.map_err(ApiError::from),
         Err(error) => Err(error),
     };
     audited.ended(&created.as_ref().map_err(|error| error.problem()));
@@ -201,7 +198,7 @@ impl Call {
             for _ in 0..ATTEMPTS_MAX {
                 let attributes = edit(&stored)?;
                 let change = self.provision(Some(&stored), attributes).await?;
-                match self.state.access.provision(&self.caller.principal, change).await {
+                match self.write(change).await {
                     Err(AccessError::Outdated) => {}
                     written => return written.map_err(ApiError::from),
                 }
@@ -215,6 +212,33 @@ impl Call {
         let updated: ApiResult<Provisioned> = attempts.await;
         audited.ended(&updated.as_ref().map_err(|error| error.problem()));
         updated
+    }
+
+    /// Applies a change, and reports the members that it has skipped.
+    async fn write(&self, change: Provision) -> Result<Provisioned, AccessError> {
+        let mut skipped: BTreeSet<String> = change.members.iter().cloned().collect();
+        let written = self
+            .state
+            .access
+            .provision(&self.caller.principal, change)
+            .await?;
+        for (id, _) in &written.related {
+            skipped.remove(id);
+        }
+        if !skipped.is_empty() {
+            let group = self.name_of(&written);
+            let members = Vec::from_iter(skipped).join(", ");
+            tracing::warn!(
+                group,
+                members,
+                "SCIM skipped members that are not provisioned users"
+            );
+            let text = format!(
+                "The group {group} lacks members that are not provisioned users, such as nested groups: {members}"
+            );
+            self.state.scim_reports.add(&text);
+        }
+        Ok(written)
     }
 
     async fn provision(&self, former: Option<&Provisioned>, mut attributes: Object) -> ApiResult<Provision> {

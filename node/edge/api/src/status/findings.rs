@@ -90,20 +90,20 @@ pub(crate) async fn name_new(State(state): State<ApiState>, request: Request, ne
     let route = request.extensions().get::<MatchedPath>().map(MatchedPath::as_str);
     let is_change = !request.method().is_safe() && route.is_some_and(|route| CHANGING_PATHS.contains(&route));
     let is_virtual_server = route == Some(VIRTUAL_SERVER_PATH);
-    let Some(caller) = request
+    let caller = request
         .extensions()
         .get::<Caller>()
         .filter(|_| is_change)
-        .cloned()
-    else {
-        return next.run(request).await;
+        .cloned();
+    let before = match &caller {
+        Some(caller) => current(&state, &caller.principal).await,
+        None => None,
     };
-    let before = current(&state, &caller.principal).await;
     let mut response = next.run(request).await;
     let cautions = response.extensions_mut().remove::<Cautions>();
     let mut texts = cautions.map(|cautions| cautions.0).unwrap_or_default();
     if response.status().is_success()
-        && let Some(before) = before
+        && let Some((caller, before)) = caller.zip(before)
         && let Some(after) = current(&state, &caller.principal).await
     {
         let new = after.iter().filter(|(key, _)| !before.contains_key(*key));

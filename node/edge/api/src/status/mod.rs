@@ -5,6 +5,7 @@ pub(crate) mod findings;
 pub(crate) mod offers;
 pub(crate) mod setup;
 pub(crate) mod sharing;
+pub(crate) mod sponsored_keys;
 pub(crate) mod warnings;
 pub(crate) mod withdrawal;
 

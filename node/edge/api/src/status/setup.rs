@@ -50,6 +50,7 @@ pub fn warnings(state: &ApiState) -> Vec<Warning> {
             .with_subject(server.name.as_str()),
         );
     }
+    warnings.extend(super::sponsored_keys::warnings(state).take(WARNINGS_MAX));
     let unprovisioned = state.access.unprovisioned_users().unwrap_or_default();
     warnings.extend(second_users(state, &unprovisioned));
     warnings.extend(unprovisioned_warning(state, &unprovisioned));

@@ -46,7 +46,8 @@ impl EdgeState {
         ))
     }
 
-    fn grant_refusal(&self, grant: &Grant, path: &str) -> Option<String> {
+    /// Why the tokens of a grant do not work at this path.
+    pub fn grant_refusal(&self, grant: &Grant, path: &str) -> Option<String> {
         if !self.config.oauth.has_own_server() {
             return Some("Troupe's own access tokens are turned off (oauth.own_server)".to_owned());
         }

@@ -43,6 +43,7 @@ use crate::connections::ConnectionCounts;
 use crate::origin::Neighbourhood;
 use crate::peer::{ForwardedRequests, PeerClient};
 use crate::per_minute::PerMinute;
+use crate::scim_reports::ScimReports;
 use closing::{Closed, serve_closing};
 
 /// How long a request waits for the start of this node.
@@ -118,6 +119,7 @@ pub struct EdgeContext {
     pub registrations: PerMinute,
     /// The memory budget of their requests. Anyone can send these, so they do not use [`Self::bodies`].
     pub oauth_bodies: BodyBudget,
+    pub scim_reports: ScimReports,
     failed_sign_ins: PerMinute,
     live_clients: Arc<AtomicUsize>,
     has_been_ready: AtomicBool,
@@ -176,6 +178,7 @@ impl EdgeState {
             oauth_clients,
             registrations: PerMinute::new(REGISTRATIONS_MAX, REGISTRATIONS_OF_ADDRESS_MAX),
             oauth_bodies: BodyBudget::new(OAUTH_BODIES_BYTES_MAX),
+            scim_reports: ScimReports::default(),
             failed_sign_ins: PerMinute::new(FAILED_SIGN_INS_MAX, FAILED_SIGN_INS_MAX),
             live_clients: Arc::default(),
             has_been_ready: AtomicBool::new(false),
@@ -277,10 +280,15 @@ impl EdgeState {
     }
 
     /// Logs a failed sign-in, up to a number per minute.
-    pub fn audit_failed_sign_in(&self, from: Option<SocketAddr>, error: &impl Display) {
+    pub fn audit_failed_sign_in(
+        &self,
+        from: Option<SocketAddr>,
+        by: Option<&Principal>,
+        error: &impl Display,
+    ) {
         if self.failed_sign_ins.admits(None, Instant::now()) {
             let subject = from.map_or_else(String::new, |from| from.ip().to_string());
-            let event = NewAuditEvent::new(&Principal::anonymous(), "session.open", subject);
+            let event = NewAuditEvent::new(by.unwrap_or(&Principal::anonymous()), "session.open", subject);
             self.audit_log.record(event.refused(error));
         }
     }

@@ -4,11 +4,11 @@ use troupe_identity::access::{ProofTerms, Statement};
 use troupe_identity::issuer::TokenError;
 use troupe_policy::audit::Act;
 use troupe_protocol::{
-    access::{Principal, Role},
+    access::{Principal, Role, UserId},
     api::{Remedy, Severity, Warning, WarningScope},
 };
 
-use crate::{ApiResult, EdgeState};
+use crate::{ApiError, ApiResult, EdgeState};
 
 impl EdgeState {
     /// Stores the outcome of a sign-in or of a token's check, and returns the principal with its user.
@@ -47,11 +47,19 @@ impl EdgeState {
         }
         let principal = checked?;
         let name = principal.name.clone();
+        let id = principal
+            .account
+            .as_ref()
+            .and_then(|account| UserId::of_account(&account.id));
+        let refusal = |error: TokenError| {
+            let holder = id.map(|id| Principal::of_user(id.to_string(), Role::User, id));
+            ApiError::from(error).with_holder(holder)
+        };
         let Some(principal) = self.access.recognise(principal) else {
-            return Err(TokenError::Deactivated { name }.into());
+            return Err(refusal(TokenError::Deactivated { name }));
         };
         if self.access.is_barred(&principal) {
-            return Err(TokenError::Removed { name }.into());
+            return Err(refusal(TokenError::Removed { name }));
         }
         Ok(principal)
     }

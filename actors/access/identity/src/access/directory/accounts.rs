@@ -3,7 +3,7 @@
 use std::collections::HashMap;
 use std::time::{Duration, Instant};
 
-use troupe_protocol::access::{Account, Principal, Role, UserId};
+use troupe_protocol::access::{Account, Principal, Role, User, UserId};
 
 use super::proofs::Standing;
 use super::{DirectoryMessage, ProofTerms, Statement};
@@ -123,6 +123,31 @@ impl AccessHandle {
             Some(user) => Some(principal.belonging_to(user)),
             None => Some(principal),
         }
+    }
+
+    /// The principals of the tokens that a user's accounts last brought. Reads local state.
+    pub fn last_tokens_of(&self, user: &User) -> Vec<Principal> {
+        let view = self.view.load();
+        let linked = user.accounts.iter().map(|account| (account.id, &account.name));
+        let mut principals = Vec::new();
+        for (id, name) in linked.chain([(user.id, &user.name)]) {
+            if let Some(proof) = view.proofs.get(&id).cloned()
+                && let Some(role) = proof.role
+            {
+                let account = Account {
+                    id: format!("{:032x}", id.as_ulid().0),
+                    until: now(),
+                    terms: String::new(),
+                    groups: proof.groups,
+                    claims: proof.claims,
+                    stated_at: Some(proof.stated_at),
+                    subject: proof.subject,
+                };
+                principals
+                    .push(Principal::of_account(format!("oauth:{name}"), role, account).belonging_to(user));
+            }
+        }
+        principals
     }
 
     /// Whether a [recognised](Self::recognise) account is that of a user who was deactivated and removed. Reads the local store, and

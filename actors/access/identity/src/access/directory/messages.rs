@@ -32,6 +32,10 @@ pub enum DirectoryMessage {
         name: String,
         reply: Changed<User>,
     },
+    EraseUser {
+        name: String,
+        reply: Changed<Vec<String>>,
+    },
     /// Create a code that signs the user in once.
     Invite {
         name: String,
@@ -151,6 +155,16 @@ impl AccessHandle {
     pub async fn remove_user(&self, name: &str) -> Result<User, AccessError> {
         let name = name.to_owned();
         self.change_directory(|reply| DirectoryMessage::RemoveUser { name, reply })
+            .await
+    }
+
+    /// Removes a user, and takes the name out of all rules without opening anything. Returns the changed rules in words.
+    ///
+    /// # Errors
+    /// When the user does not exist or has the last administrator key, or the store fails.
+    pub async fn erase_user(&self, name: &str) -> Result<Vec<String>, AccessError> {
+        let name = name.to_owned();
+        self.change_directory(|reply| DirectoryMessage::EraseUser { name, reply })
             .await
     }
 

@@ -36,7 +36,7 @@ pub use provisioning::{Provision, Provisioned, ProvisionedKind};
 pub use setup::DirectoryDraft;
 pub use state::INVITATION_TTL;
 pub(super) use state::{Directory, InvitationRecord};
-pub(super) use storage::{DIRECTORY_TREES, DirectoryTrees, PROOFS_TREE};
+pub(super) use storage::{DIRECTORY_TREES, DirectoryTrees, PROOFS_TREE, USERS_TREE};
 
 use troupe_store::RecordBatch;
 
@@ -60,6 +60,7 @@ impl Access {
                 reply.send(self.change_user(&name, &patch).await);
             }
             DirectoryMessage::RemoveUser { name, reply } => reply.send(self.remove_user(&name).await),
+            DirectoryMessage::EraseUser { name, reply } => reply.send(self.erase_user(&name).await),
             DirectoryMessage::Invite { name, reply } => reply.send(self.invite(&name).await),
             DirectoryMessage::LinkAccount { name, account, reply } => {
                 reply.send(self.link_account(&name, &account).await);
@@ -123,6 +124,22 @@ impl Access {
     async fn remove_user(&mut self, name: &str) -> Result<User, AccessError> {
         self.change(|access, batch| access.kept.remove_user(&access.state, batch, name))
             .await
+    }
+
+    async fn erase_user(&mut self, name: &str) -> Result<Vec<String>, AccessError> {
+        self.change(|access, batch| {
+            let directory = access.state.directory();
+            let mut changed = Vec::new();
+            for rule in directory.rules_without(&RuleCaller::User(name.to_owned()), now()) {
+                access.kept.directory.put_rule(batch, &rule)?;
+                changed.push(format!("{} ({})", rule.id, rule.definition.in_words()));
+            }
+            access
+                .kept
+                .remove_unnamed_user(&access.state, batch, directory.user_named(name)?.clone())?;
+            Ok(changed)
+        })
+        .await
     }
 
     async fn invite(&mut self, name: &str) -> Result<SecretString, AccessError> {
@@ -362,6 +379,15 @@ impl AccessTrees {
     ) -> Result<User, AccessError> {
         let user = state.directory().user_named(name)?.clone();
         self.release_name(state, batch, &RuleCaller::User(name.to_owned()))?;
+        self.remove_unnamed_user(state, batch, user)
+    }
+
+    fn remove_unnamed_user(
+        &self,
+        state: &AccessState,
+        batch: &mut RecordBatch,
+        user: User,
+    ) -> Result<User, AccessError> {
         self.keep_an_admin(state, batch, &user)?;
         self.revoke_credentials(state, batch, user.id);
         for proof in state.directory().proofs_of(&user) {

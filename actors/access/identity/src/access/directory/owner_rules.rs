@@ -1,4 +1,4 @@
-//! The rules of owners, when a user or group that they name is removed. No caller gains access by the removal. Pure.
+//! Rules that name a removed user or group: those of owners, and all at an erasure. No caller gains access by the removal. Pure.
 
 use troupe_protocol::access::{AccessRule, NewAccessRule, Role, RuleApprover, RuleCaller, RuleEffect};
 use troupe_protocol::time::Timestamp;
@@ -8,8 +8,15 @@ use super::state::{Directory, NAMES_MAX, is_in_condition};
 impl Directory {
     /// The rules of owners that name this user or group, without the name.
     pub fn owner_rules_without(&self, gone: &RuleCaller, now: Timestamp) -> Vec<AccessRule> {
+        let mut changed = self.rules_without(gone, now);
+        changed.retain(|rule| rule.is_of_owner);
+        changed
+    }
+
+    /// The same for all rules.
+    pub fn rules_without(&self, gone: &RuleCaller, now: Timestamp) -> Vec<AccessRule> {
         let mut changed = Vec::new();
-        for known in self.rules.values().filter(|rule| rule.is_of_owner) {
+        for known in self.rules.values() {
             let mut rule = known.clone();
             self.remove_name(&mut rule.definition, gone, now);
             if rule != *known {

@@ -3,10 +3,11 @@
 //! Troupe learns of a change only when the person signs in or a client brings a token, and never learns of a deletion. So keys can be
 //! tied to the age of the last proof.
 
-use std::collections::HashSet;
+use std::collections::{BTreeMap, HashMap, HashSet};
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
+use troupe_policy::{GroupRemoval, PersonFacts};
 use troupe_protocol::access::{Account, Role, User, UserId, UserKind};
 use troupe_protocol::time::Timestamp;
 
@@ -45,6 +46,26 @@ pub(in crate::access) struct ProofRecord {
     pub stated_at: Timestamp,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub subject: Option<String>,
+    /// See [`Account::claims`].
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub claims: BTreeMap<String, String>,
+    /// When SCIM last removed the user from each of these groups of Troupe.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub removed_from: BTreeMap<String, Timestamp>,
+}
+
+impl ProofRecord {
+    pub fn facts(&self) -> PersonFacts {
+        let mut removals = BTreeMap::new();
+        for (group, &at) in &self.removed_from {
+            let is_superseded = self.stated_at > at;
+            removals.insert(group.clone(), GroupRemoval { at, is_superseded });
+        }
+        PersonFacts {
+            claims: self.claims.clone(),
+            removals,
+        }
+    }
 }
 
 /// Whether authorization servers vouch for a user with accounts.
@@ -94,6 +115,11 @@ impl Statement<'_> {
             .map_or(RENEWED_AFTER_MAX, |age| RENEWED_AFTER_MAX.min(age / 10));
         self.role != proof.role
             || self.account.groups != proof.groups
+            || self.account.claims != proof.claims
+            || proof
+                .removed_from
+                .values()
+                .any(|at| (proof.stated_at..stated_at).contains(at))
             || newer_ms >= renewed_after.as_millis()
     }
 }
@@ -128,6 +154,10 @@ impl Directory {
             groups: statement.account.groups.clone(),
             stated_at,
             subject: statement.account.subject.clone(),
+            claims: statement.account.claims.clone(),
+            removed_from: before
+                .map(|before| before.removed_from.clone())
+                .unwrap_or_default(),
         };
         let others = self.proofs_of(&user).filter(|other| other.account != id);
         user.claims = groups_of(std::iter::once(&proof).chain(others));
@@ -160,6 +190,26 @@ impl Directory {
     pub fn proofs_of<'a>(&'a self, user: &'a User) -> impl Iterator<Item = &'a ProofRecord> {
         let accounts = std::iter::once(user.id).chain(user.accounts.iter().map(|account| account.id));
         accounts.filter_map(|account| self.proofs.get(&account))
+    }
+
+    /// Where the accounts of a user differ, the later claim counts.
+    pub fn people(&self) -> HashMap<UserId, PersonFacts> {
+        let mut proofs: Vec<&ProofRecord> = self.proofs.values().collect();
+        proofs.retain(|proof| !proof.claims.is_empty() || !proof.removed_from.is_empty());
+        proofs.sort_by_key(|proof| (proof.stated_at, proof.account));
+        let mut people: HashMap<UserId, PersonFacts> = HashMap::new();
+        for proof in proofs {
+            let Some(user) = self.user(proof.account) else {
+                continue;
+            };
+            let person = people.entry(user.id).or_default();
+            let facts = proof.facts();
+            person.claims.extend(facts.claims);
+            for (group, removal) in facts.removals {
+                person.removals.entry(group).or_insert(removal);
+            }
+        }
+        people
     }
 
     /// The highest role that a setup can give a user: the current one, or the lowest that the user's accounts last had.

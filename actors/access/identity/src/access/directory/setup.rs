@@ -350,6 +350,12 @@ impl DirectoryDraft {
         self.kept.directory.remove_group(&mut self.batch, old);
         self.kept.directory.put_group(&mut self.batch, &group)?;
         directory.groups.insert(group.name.clone(), group);
+        for proof in directory.proofs.values_mut() {
+            if let Some(at) = proof.removed_from.remove(old) {
+                proof.removed_from.insert(new.to_owned(), at);
+                self.kept.directory.put_proof(&mut self.batch, proof)?;
+            }
+        }
         for user in directory.users.values_mut() {
             if user.groups.iter().any(|group| group == old) {
                 for group in user.groups.iter_mut().filter(|group| group.as_str() == old) {

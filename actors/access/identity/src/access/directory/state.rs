@@ -328,6 +328,7 @@ impl Directory {
                     return invalid(format!("key `{name}` does not exist; see `troupe key list`"));
                 }
                 RuleCaller::Key(_) | RuleCaller::Everyone | RuleCaller::Role(_) => {}
+                RuleCaller::Client(site) => check_site(site)?,
             }
         }
         if new.callers.len().max(new.approvers.len()) > NAMES_MAX {
@@ -431,7 +432,9 @@ pub(super) fn is_in_condition(rule: &NewAccessRule, caller: &RuleCaller) -> bool
     let (name, fact) = match caller {
         RuleCaller::User(name) => (name, "caller.user"),
         RuleCaller::Group(name) => (name, "caller.groups"),
-        RuleCaller::Everyone | RuleCaller::Key(_) | RuleCaller::Role(_) => return false,
+        RuleCaller::Everyone | RuleCaller::Key(_) | RuleCaller::Role(_) | RuleCaller::Client(_) => {
+            return false;
+        }
     };
     let condition = rule.condition.as_deref().unwrap_or_default();
     let has_name = condition.contains(&format!("\"{name}\"")) || condition.contains(&format!("'{name}'"));
@@ -447,6 +450,17 @@ fn check_servers(patterns: &[String]) -> Result<(), AccessError> {
         ))),
         None => Ok(()),
     }
+}
+
+/// Refuses the name of a product: the rule would cover no call.
+fn check_site(site: &str) -> Result<(), AccessError> {
+    let is_site = site.contains(['.', '*']) || site.ends_with(':') || site == "localhost";
+    if is_site && site.len() <= NAME_CHARS_MAX {
+        return Ok(());
+    }
+    Err(AccessError::Rule(format!(
+        "`{site:.64}` is not the site of a client; use a host such as chatgpt.com, as `troupe key list` shows it"
+    )))
 }
 
 fn check_names(field: &str, names: &[String]) -> Result<(), AccessError> {

@@ -3,6 +3,7 @@
 use troupe_protocol::access::{
     AccessDefault, AccessRule, Group, RuleApprover, RuleCaller, RuleId, User, UserId,
 };
+use troupe_store::life_cycle::{Audit, AuditedKind, LifeCycle, PersonalData, Restore};
 use troupe_store::{RecordBatch, ReplicatedTree, Store, StoreError};
 
 use super::proofs::{Met, ProofRecord};
@@ -22,7 +23,7 @@ pub(in crate::access) const DIRECTORY_TREES: [&str; 7] = [
     PROOFS_TREE,
 ];
 const RULES_TREE: &str = "access_rules";
-const USERS_TREE: &str = "users";
+pub(in crate::access) const USERS_TREE: &str = "users";
 /// The user that has a name, so that two nodes cannot create users of the same name.
 const USER_NAMES_TREE: &str = "user_names";
 const GROUPS_TREE: &str = "groups";
@@ -36,6 +37,59 @@ const BARRED_TREE: &str = "barred_accounts";
 const BARRED_ACCOUNTS_MAX: usize = 100_000;
 const SCHEMA: u16 = 1;
 
+const RULES_LIFE_CYCLE: LifeCycle = LifeCycle::new(
+    Restore::Replace,
+    PersonalData::ErasedByOwner,
+    Audit::Changes(&[AuditedKind {
+        prefix: "",
+        fields: Some(""),
+        actions: ["access.add", "access.add", "access.remove"],
+    }]),
+);
+const USERS_LIFE_CYCLE: LifeCycle = LifeCycle::new(
+    Restore::Replace,
+    PersonalData::ErasedByOwner,
+    Audit::Changes(&[AuditedKind {
+        prefix: "",
+        fields: Some(""),
+        actions: ["user.create", "user.change", "user.remove"],
+    }]),
+);
+const USER_NAMES_LIFE_CYCLE: LifeCycle =
+    LifeCycle::new(Restore::Replace, PersonalData::ErasedByOwner, Audit::None);
+const GROUPS_LIFE_CYCLE: LifeCycle = LifeCycle::new(
+    Restore::Replace,
+    PersonalData::Retained,
+    Audit::Changes(&[AuditedKind {
+        prefix: "",
+        fields: Some(""),
+        actions: ["group.put", "group.put", "group.remove"],
+    }]),
+);
+/// An invitation that was used must not work again.
+const INVITATIONS_LIFE_CYCLE: LifeCycle =
+    LifeCycle::new(Restore::Keep, PersonalData::ErasedByOwner, Audit::None);
+const DEFAULT_LIFE_CYCLE: LifeCycle = LifeCycle::new(
+    Restore::Replace,
+    PersonalData::None,
+    Audit::Changes(&[AuditedKind {
+        prefix: "",
+        fields: Some(""),
+        actions: ["access.default", "access.default", "access.default"],
+    }]),
+);
+const PROOFS_LIFE_CYCLE: LifeCycle =
+    LifeCycle::new(Restore::Replace, PersonalData::ErasedByOwner, Audit::None);
+const BARRED_LIFE_CYCLE: LifeCycle = LifeCycle::new(
+    Restore::Replace,
+    PersonalData::Retained,
+    Audit::Changes(&[AuditedKind {
+        prefix: "",
+        fields: None,
+        actions: ["account.bar", "account.bar", "account.admit"],
+    }]),
+);
+
 #[derive(Clone)]
 pub(in crate::access) struct DirectoryTrees {
     rules: ReplicatedTree<AccessRule>,
@@ -46,20 +100,20 @@ pub(in crate::access) struct DirectoryTrees {
     default: ReplicatedTree<AccessDefault>,
     proofs: ReplicatedTree<ProofRecord>,
     barred: ReplicatedTree<UserId>,
-    pub(super) provisioned: ProvisionedTrees,
+    pub provisioned: ProvisionedTrees,
 }
 
 impl DirectoryTrees {
     pub fn open(store: &Store) -> Self {
         Self {
-            rules: store.replicated(RULES_TREE, SCHEMA),
-            users: store.replicated(USERS_TREE, SCHEMA),
-            names: store.replicated(USER_NAMES_TREE, SCHEMA),
-            groups: store.replicated(GROUPS_TREE, SCHEMA),
-            invitations: store.replicated(INVITATIONS_TREE, SCHEMA),
-            default: store.replicated(DEFAULT_TREE, SCHEMA),
-            proofs: store.replicated(PROOFS_TREE, SCHEMA),
-            barred: store.replicated(BARRED_TREE, SCHEMA),
+            rules: store.replicated(RULES_TREE, SCHEMA, RULES_LIFE_CYCLE),
+            users: store.replicated(USERS_TREE, SCHEMA, USERS_LIFE_CYCLE),
+            names: store.replicated(USER_NAMES_TREE, SCHEMA, USER_NAMES_LIFE_CYCLE),
+            groups: store.replicated(GROUPS_TREE, SCHEMA, GROUPS_LIFE_CYCLE),
+            invitations: store.replicated(INVITATIONS_TREE, SCHEMA, INVITATIONS_LIFE_CYCLE),
+            default: store.replicated(DEFAULT_TREE, SCHEMA, DEFAULT_LIFE_CYCLE),
+            proofs: store.replicated(PROOFS_TREE, SCHEMA, PROOFS_LIFE_CYCLE),
+            barred: store.replicated(BARRED_TREE, SCHEMA, BARRED_LIFE_CYCLE),
             provisioned: ProvisionedTrees::open(store),
         }
     }
@@ -149,12 +203,16 @@ impl DirectoryTrees {
             Some(before) if *before == met.user => self.require_user(batch, before.id)?,
             Some(_) => self.replace_user(batch, &met.user)?,
         }
-        let key = met.proof.account.to_string();
+        Ok(self.put_proof(batch, &met.proof)?)
+    }
+
+    /// Stores a proof, unless another node changes it at the same time.
+    pub fn put_proof(&self, batch: &mut RecordBatch, proof: &ProofRecord) -> Result<(), StoreError> {
+        let key = proof.account.to_string();
         let known = self.proofs.get_versioned(&key)?;
         self.proofs
             .guard_into(batch, &key, known.map(|known| known.version));
-        self.proofs.put_into(batch, &key, &met.proof)?;
-        Ok(())
+        self.proofs.put_into(batch, &key, proof)
     }
 
     /// Changes a user unless another node does so at the same time.
@@ -217,6 +275,14 @@ impl DirectoryTrees {
 
     pub fn is_barred(&self, account: UserId) -> Result<bool, StoreError> {
         self.barred.contains(&account.to_string())
+    }
+
+    /// The records of all barred accounts, by tree and key.
+    pub fn barred_records(&self) -> Result<Vec<(String, String)>, StoreError> {
+        self.barred
+            .keys_with_prefix("")
+            .map(|key| Ok((BARRED_TREE.to_owned(), key?)))
+            .collect()
     }
 
     /// Keeps the accounts of a deactivated user out after the user's removal.

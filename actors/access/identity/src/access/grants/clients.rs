@@ -10,6 +10,7 @@ use secrecy::SecretString;
 use serde::{Deserialize, Serialize};
 use tokio::sync::Mutex;
 use troupe_protocol::time::Timestamp;
+use troupe_store::life_cycle::{Audit, LifeCycle, PersonalData, Restore};
 use troupe_store::{RecordBatch, ReplicatedTree, Store, StoreError};
 use ulid::Ulid;
 
@@ -30,6 +31,8 @@ const NEW_TTL: Duration = Duration::from_secs(24 * 3600);
 const USED_TTL: Duration = Duration::from_secs(90 * 24 * 3600);
 /// A use is stored when the stored one is older than this.
 const USE_STORED_AFTER: Duration = Duration::from_secs(24 * 3600);
+
+const LIFE_CYCLE: LifeCycle = LifeCycle::new(Restore::Replace, PersonalData::None, Audit::None);
 
 /// A stored registration.
 #[derive(Clone, Serialize, Deserialize)]
@@ -60,7 +63,7 @@ pub(in crate::access) struct ClientTree {
 impl ClientTree {
     pub fn open(store: &Store) -> Self {
         Self {
-            records: store.replicated(CLIENTS_TREE, SCHEMA),
+            records: store.replicated(CLIENTS_TREE, SCHEMA, LIFE_CYCLE),
             registering: Arc::default(),
         }
     }

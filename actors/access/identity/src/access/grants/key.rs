@@ -1,6 +1,7 @@
 //! The key that a consent creates. Pure.
 
-use troupe_protocol::access::{Grant, NewKey, Principal, Role, RuleCaller};
+use troupe_policy::ConsentFacts;
+use troupe_protocol::access::{Grant, KeyScope, NewKey, Principal, Role};
 
 use crate::access::AccessError;
 use crate::access::own_keys::OWN_KEYS_MAX;
@@ -11,12 +12,33 @@ use crate::access::token::Token;
 const NAME_PART_CHARS_MAX: usize = 28;
 const SUFFIX_CHARS: usize = 6;
 
+/// What a person consents to.
+#[derive(Debug, Clone)]
+pub struct NewGrant {
+    pub grant: Grant,
+    pub scope: KeyScope,
+    /// The role of its key. Only nodes of release 0.4 apply rules to this role.
+    pub role: Role,
+}
+
 impl AccessState {
+    pub(super) fn consent_of(&self, by: &Principal) -> ConsentFacts {
+        let user = by.user.and_then(|id| self.directory().user(id));
+        // A credential with less than its user's role must not gain by a consent.
+        let has_full_role = user.is_some_and(|user| by.role >= user.role);
+        ConsentFacts {
+            name: by.name.clone(),
+            key: by.key_id,
+            role_max: if has_full_role { Role::Admin } else { by.role },
+            is_verified: false,
+        }
+    }
+
     /// The key that a person asks for by a consent. The checks of all new keys follow.
     pub(super) fn new_key_of_grant(
         &self,
         by: &Principal,
-        grant: &Grant,
+        new: &NewGrant,
         secret: &Token,
     ) -> Result<NewKey, AccessError> {
         let own_key = match by.key_id {
@@ -37,21 +59,19 @@ impl AccessState {
                  clients that you no longer use, or revoke unused keys"
             )));
         }
-        // With a lower role, the client would avoid the rules for the person's role.
-        let rules = self.directory().rules.values();
-        let mut named = rules.flat_map(|rule| rule.definition.named());
-        let role = match named.any(|caller| matches!(caller, RuleCaller::Role(_))) {
-            true => by.role.min(Role::Operator),
-            false => Role::User,
-        };
         let person = user.map_or(&by.name, |user| &user.name);
         // Random, so that a client cannot choose a name to which a rule or limit applies.
         let suffix: String = secret.hash().to_hex().chars().take(SUFFIX_CHARS).collect();
-        let name = format!("{}{}{suffix}", name_part(&grant.client_name), name_part(person));
+        let name = format!(
+            "{}{}{suffix}",
+            name_part(&new.grant.client_name),
+            name_part(person)
+        );
         Ok(NewKey {
             for_caller: true,
             expires_at: own_key.and_then(|key| key.expires_at),
-            ..NewKey::new(name, role)
+            scope: new.scope.clone(),
+            ..NewKey::new(name, new.role)
         })
     }
 }

@@ -7,12 +7,15 @@ use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use secrecy::SecretString;
 use sha2::{Digest, Sha256};
+use troupe_policy::KeyFacts;
 use troupe_protocol::access::{Grant, KeyId, KeyInfo, Principal};
 use troupe_runtime::Reply;
 
-use super::tokens::{ACCESS_TTL, CodeTerms, Exchange, Presented, Refusal};
+use super::key::NewGrant;
+use super::tokens::{ACCESS_TTL, AuthenticatedClient, CodeTerms, Exchange, Presented, Refusal};
 use crate::access::token::{Token, TokenHash, TokenKind};
 use crate::access::{AccessError, AccessHandle, AccessMessage, now};
+use crate::client_metadata::ClientMetadata;
 
 /// The lengths of a PKCE verifier (RFC 7636, section 4.1).
 const VERIFIER_CHARS: std::ops::RangeInclusive<usize> = 43..=128;
@@ -22,12 +25,12 @@ pub enum GrantMessage {
     /// As `Create`, without a change.
     Check {
         by: Box<Principal>,
-        grant: Grant,
-        reply: Reply<Result<(), AccessError>>,
+        grant: Box<NewGrant>,
+        reply: Reply<Result<KeyFacts, AccessError>>,
     },
     Create {
         by: Box<Principal>,
-        grant: Grant,
+        grant: Box<NewGrant>,
         terms: CodeTerms,
         /// With the code, which is returned only here.
         reply: Reply<Result<(KeyInfo, SecretString), AccessError>>,
@@ -35,7 +38,6 @@ pub enum GrantMessage {
     /// Exchange a code or a refresh token for a new pair of tokens.
     Exchange {
         id: KeyId,
-        client_id: String,
         exchange: Box<Exchange>,
         reply: Reply<Result<(), AccessError>>,
     },
@@ -70,12 +72,13 @@ impl AccessHandle {
         self.view.load().authenticate_grant(token, admits, now())
     }
 
-    /// Checks whether a person could give this grant.
+    /// The key that a person would create by this grant.
     ///
     /// # Errors
     /// When the person could not create such a key.
-    pub async fn check_grant(&self, by: &Principal, grant: &Grant) -> Result<(), AccessError> {
-        let (by, grant) = (Box::new(by.clone()), grant.clone());
+    pub async fn check_grant(&self, by: &Principal, grant: &NewGrant) -> Result<KeyFacts, AccessError> {
+        let grant = Box::new(grant.clone());
+        let by = Box::new(by.clone());
         self.ask(|reply| AccessMessage::Grant(GrantMessage::Check { by, grant, reply }))
             .await
     }
@@ -87,10 +90,11 @@ impl AccessHandle {
     pub async fn grant(
         &self,
         by: &Principal,
-        grant: Grant,
+        grant: NewGrant,
         terms: CodeTerms,
     ) -> Result<(KeyInfo, SecretString), AccessError> {
         let by = Box::new(by.clone());
+        let grant = Box::new(grant);
         self.change(|reply| {
             AccessMessage::Grant(GrantMessage::Create {
                 by,
@@ -121,7 +125,7 @@ impl AccessHandle {
     pub async fn redeem_code(
         &self,
         code: &str,
-        client_id: &str,
+        client: AuthenticatedClient,
         redirect_uri: Option<&str>,
         verifier: &str,
     ) -> Result<GrantTokens, AccessError> {
@@ -134,17 +138,21 @@ impl AccessHandle {
             challenge: URL_SAFE_NO_PAD.encode(Sha256::digest(verifier.as_bytes())),
         };
         let family = Token::generate(TokenKind::Refresh)?;
-        self.issue_tokens(code, client_id, presented, family).await
+        self.issue_tokens(code, client, presented, family).await
     }
 
     /// Exchanges a refresh token for new tokens. A use more than a minute after the first ends the grant.
     ///
     /// # Errors
     /// [`AccessError::Grant`] when the token does not work; others when renewals are too frequent or the store fails.
-    pub async fn renew_grant(&self, refresh: &str, client_id: &str) -> Result<GrantTokens, AccessError> {
+    pub async fn renew_grant(
+        &self,
+        refresh: &str,
+        client: AuthenticatedClient,
+    ) -> Result<GrantTokens, AccessError> {
         let family = Token::family_of(refresh).ok_or(Refusal::Unknown)?;
         let presented = Presented::Refresh(TokenHash::of(refresh));
-        self.issue_tokens(refresh, client_id, presented, family).await
+        self.issue_tokens(refresh, client, presented, family).await
     }
 
     /// Ends the grant of an access token or a refresh token. An unknown token is no error (RFC 7009).
@@ -166,10 +174,22 @@ impl AccessHandle {
             .await
     }
 
+    /// The copy of the client's metadata document that the grant of a code or token has.
+    pub(crate) async fn stored_document(
+        &self,
+        code_or_token: &str,
+    ) -> Result<Option<Box<ClientMetadata>>, AccessError> {
+        let Some((key, _)) = self.find_grant(code_or_token).await? else {
+            return Ok(None);
+        };
+        let tokens = self.kept.tokens.get(&key.id.to_string())?;
+        Ok(tokens.and_then(|tokens| tokens.terms.document))
+    }
+
     async fn issue_tokens(
         &self,
         code_or_token: &str,
-        client_id: &str,
+        client: AuthenticatedClient,
         presented: Presented,
         family: Token,
     ) -> Result<GrantTokens, AccessError> {
@@ -177,20 +197,14 @@ impl AccessHandle {
         let access = Token::generate(TokenKind::Access)?;
         let refresh = family.new_member()?;
         let exchange = Box::new(Exchange {
+            client,
             presented,
             family: family.hash(),
             access: access.hash(),
             refresh: refresh.hash(),
         });
-        let (id, client_id) = (key.id, client_id.to_owned());
-        let message = |reply| {
-            AccessMessage::Grant(GrantMessage::Exchange {
-                id,
-                client_id,
-                exchange,
-                reply,
-            })
-        };
+        let id = key.id;
+        let message = |reply| AccessMessage::Grant(GrantMessage::Exchange { id, exchange, reply });
         let exchanged = self.change(message).await;
         // A refusal that has ended the grant holds at all nodes, too.
         if exchanged.is_err() && !self.has_key(id) {

@@ -21,17 +21,19 @@ mod tokens;
 
 use secrecy::SecretString;
 use troupe_policy::audit::{Act, NewAuditEvent};
-use troupe_protocol::access::{Grant, KeyId, KeyInfo, Principal};
+use troupe_protocol::access::{KeyId, KeyInfo, Principal};
 use troupe_runtime::acting;
 use troupe_store::{RecordBatch, StoreError};
 
 pub(super) use clients::ClientTree;
 pub use clients::RegisteredClient;
 pub(super) use index::{Grants, TokenIndex};
+pub use key::NewGrant;
 pub use messages::{GrantMessage, GrantTokens, is_access_token};
-pub use tokens::CodeTerms;
 pub(super) use tokens::TokensRecord;
+pub use tokens::{AuthenticatedClient, CodeTerms};
 
+use super::own_keys::KeyKind;
 use super::state::KeyRecord;
 use super::token::{Token, TokenKind};
 use super::{Access, AccessError, now};
@@ -43,7 +45,9 @@ const GRANTS_TIDIED_MAX: usize = 32;
 impl Access {
     pub(super) async fn handle_grant(&mut self, message: GrantMessage) {
         match message {
-            GrantMessage::Check { by, grant, reply } => reply.send(self.key_of_grant(&by, &grant).map(drop)),
+            GrantMessage::Check { by, grant, reply } => {
+                reply.send(self.key_of_grant(&by, &grant).map(|key| key.facts()))
+            }
             GrantMessage::Create {
                 by,
                 grant,
@@ -53,41 +57,42 @@ impl Access {
                 reply.send(self.create_grant(&by, &grant, &terms).await);
             }
             // In a scope of its own, because the reason of an ending must not stay with the actor.
-            GrantMessage::Exchange {
-                id,
-                client_id,
-                exchange,
-                reply,
-            } => {
-                reply.send(acting::within(None, self.exchange(id, &client_id, &exchange)).await);
+            GrantMessage::Exchange { id, exchange, reply } => {
+                reply.send(acting::within(None, self.exchange(id, &exchange)).await);
             }
             GrantMessage::End { id, reply } => reply.send(acting::within(None, self.end_grant(id)).await),
         }
     }
 
-    fn key_of_grant(&self, by: &Principal, grant: &Grant) -> Result<KeyRecord, AccessError> {
+    fn key_of_grant(&self, by: &Principal, new: &NewGrant) -> Result<KeyRecord, AccessError> {
         let unshown = Token::generate(TokenKind::Key)?;
-        let new = self.state.new_key_of_grant(by, grant, &unshown)?;
-        Ok(KeyRecord {
-            grant: Some(grant.clone()),
+        let key = self.state.new_key_of_grant(by, new, &unshown)?;
+        let mut record = KeyRecord {
+            grant: Some(new.grant.clone()),
+            consent: Some(self.state.consent_of(by)),
             hint: format!("{}…", TokenKind::Access.prefix()),
-            ..self.key_made_by(&new, by, &unshown)?
-        })
+            ..self.key_made_by(&key, KeyKind::Grant, by, &unshown)?
+        };
+        // The client has its creator's role for rules, and so ends with the creator's sponsor.
+        if record.user.is_none() {
+            record.sponsor = by.key_id.and_then(|id| self.state.key(id)?.sponsor);
+        }
+        Ok(record)
     }
 
     async fn create_grant(
         &mut self,
         by: &Principal,
-        grant: &Grant,
+        new: &NewGrant,
         terms: &CodeTerms,
     ) -> Result<(KeyInfo, SecretString), AccessError> {
         let code = Token::generate(TokenKind::GrantCode)?;
         let info = self
             .change(|access, batch| {
-                let key = access.key_of_grant(by, grant)?;
+                let key = access.key_of_grant(by, new)?;
                 let tokens = TokensRecord::new(key.hash, code.hash(), terms.clone(), now());
                 access.kept.tokens.put_into(batch, &key.id.to_string(), &tokens)?;
-                access.kept.clients.note_use(batch, &grant.client_id, now())?;
+                access.kept.clients.note_use(batch, &new.grant.client_id, now())?;
                 access.put_new_key(batch, &key)
             })
             .await?;
@@ -95,11 +100,12 @@ impl Access {
     }
 
     /// Stores a new pair of tokens for a code or a refresh token, or ends the grant if that was used before.
-    async fn exchange(&mut self, id: KeyId, client_id: &str, exchange: &Exchange) -> Result<(), AccessError> {
+    async fn exchange(&mut self, id: KeyId, exchange: &Exchange) -> Result<(), AccessError> {
+        let client_id = exchange.client.id.as_str();
         let ending = self
             .change(|access, batch| {
                 let key = access.kept.read_key(batch, id)?;
-                let (Some(key), Some(mut tokens)) = (key, access.read_tokens(batch, id)?) else {
+                let (Some(mut key), Some(mut tokens)) = (key, access.read_tokens(batch, id)?) else {
                     return Err(Refusal::Unknown.into());
                 };
                 if key
@@ -116,6 +122,12 @@ impl Access {
                     Ok(()) => {
                         access.kept.tokens.put_into(batch, &id.to_string(), &tokens)?;
                         access.kept.clients.note_use(batch, client_id, now())?;
+                        if exchange.verifies_client()
+                            && let Some(consent) = &mut key.consent
+                        {
+                            consent.is_verified = true;
+                            access.kept.replace_key(batch, &key)?;
+                        }
                         Ok(None)
                     }
                     Err(Refusal::Ends(ending)) => {

@@ -21,6 +21,7 @@ fn at(time: Duration) -> Timestamp {
 
 fn consented() -> TokensRecord {
     let terms = CodeTerms {
+        document: None,
         redirect_uri: BACK.to_owned(),
         challenge: "challenge".to_owned(),
     };
@@ -29,6 +30,11 @@ fn consented() -> TokensRecord {
 
 fn exchange(presented: Presented, new: &str) -> Exchange {
     Exchange {
+        client: super::AuthenticatedClient {
+            id: "client".to_owned(),
+            document: None,
+            has_signed: false,
+        },
         presented,
         family: TokenHash::of("family"),
         access: TokenHash::of(&format!("access {new}")),

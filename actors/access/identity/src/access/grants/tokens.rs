@@ -14,6 +14,7 @@ use url::Url;
 use crate::access::AccessError;
 use crate::access::state::KeyRecord;
 use crate::access::token::TokenHash;
+use crate::client_metadata::ClientMetadata;
 
 pub(super) const CODE_TTL: Duration = Duration::from_secs(5 * 60);
 pub(super) const ACCESS_TTL: Duration = Duration::from_secs(3600);
@@ -32,6 +33,19 @@ pub struct CodeTerms {
     pub redirect_uri: String,
     /// The PKCE challenge, of the method S256.
     pub challenge: String,
+    /// A copy of the client's metadata document, so that no renewal needs its site.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub document: Option<Box<ClientMetadata>>,
+}
+
+/// A client at the token endpoint.
+#[derive(Debug, Clone)]
+pub struct AuthenticatedClient {
+    pub id: String,
+    /// Its metadata document with its present keys; `None` for a registered client.
+    pub document: Option<Box<ClientMetadata>>,
+    /// Whether it has signed with a key that its metadata names.
+    pub has_signed: bool,
 }
 
 /// The stored code and tokens of a grant, by the ID of its key.
@@ -40,7 +54,7 @@ pub(in crate::access) struct TokensRecord {
     /// Finds the key in the view.
     pub(super) key_hash: TokenHash,
     pub(super) code: TokenHash,
-    terms: CodeTerms,
+    pub(super) terms: CodeTerms,
     /// The consent, or the last exchange.
     renewed_at: Timestamp,
     /// Present once the code is redeemed.
@@ -62,10 +76,20 @@ pub(super) struct Pair {
 
 /// A request for a new pair of tokens.
 pub struct Exchange {
+    pub(super) client: AuthenticatedClient,
     pub(super) presented: Presented,
     pub(super) family: TokenHash,
     pub(super) access: TokenHash,
     pub(super) refresh: TokenHash,
+}
+
+impl Exchange {
+    /// Whether only the client's site gets the tokens of this grant.
+    pub(super) fn verifies_client(&self) -> bool {
+        matches!(self.presented, Presented::Code { .. })
+            && self.client.has_signed
+            && self.client.document.is_some()
+    }
 }
 
 pub(super) enum Presented {
@@ -175,6 +199,7 @@ impl TokensRecord {
             issued_at: now,
             used_at: None,
         });
+        self.terms.document.clone_from(&exchange.client.document);
         self.family = Some(exchange.family);
         self.renewed_at = now;
         Ok(())

@@ -9,7 +9,15 @@ const VERIFIER: &str = "dBjftJeZ4CVP-mB92K27uhbUJU1p1r_wW1gFWFOEjXk";
 const CHALLENGE: &str = "E9Melhoa2OwvFrEMTJguCHaoeK1t8URWbuGJSstw-cM";
 const CLIENT: &str = "https://app.example/client.json";
 
-fn consent() -> (Grant, CodeTerms) {
+fn client(id: &str) -> AuthenticatedClient {
+    AuthenticatedClient {
+        id: id.to_owned(),
+        document: None,
+        has_signed: false,
+    }
+}
+
+fn consent() -> (NewGrant, CodeTerms) {
     let grant = Grant {
         client_id: CLIENT.to_owned(),
         client_name: "My\u{1b}: App".to_owned(),
@@ -17,10 +25,16 @@ fn consent() -> (Grant, CodeTerms) {
         address: "/mcp".to_owned(),
     };
     let terms = CodeTerms {
+        document: None,
         redirect_uri: "https://app.example/back".to_owned(),
         challenge: CHALLENGE.to_owned(),
     };
-    (grant, terms)
+    let new = NewGrant {
+        grant,
+        scope: Default::default(),
+        role: Role::User,
+    };
+    (new, terms)
 }
 
 #[tokio::test]
@@ -32,10 +46,18 @@ async fn a_grant_is_a_key_that_works_only_through_its_tokens() {
     let (key, code) = access.grant(&admin, grant, terms).await.unwrap();
     assert!(key.name.starts_with("My-App-admin-"), "{}", key.name);
     let code = code.expose_secret();
-    assert!(access.redeem_code(code, "other", None, VERIFIER).await.is_err());
-    let first = access.redeem_code(code, CLIENT, None, VERIFIER).await.unwrap();
+    assert!(
+        access
+            .redeem_code(code, client("other"), None, VERIFIER)
+            .await
+            .is_err()
+    );
+    let first = access
+        .redeem_code(code, client(CLIENT), None, VERIFIER)
+        .await
+        .unwrap();
     let second = access
-        .renew_grant(first.refresh.expose_secret(), CLIENT)
+        .renew_grant(first.refresh.expose_secret(), client(CLIENT))
         .await
         .unwrap();
 
@@ -50,7 +72,12 @@ async fn a_grant_is_a_key_that_works_only_through_its_tokens() {
     assert!(access.open_session(&principal).await.is_err());
     assert!(access.rotate(key.id, Duration::ZERO).await.is_err());
 
-    assert!(access.redeem_code(code, CLIENT, None, VERIFIER).await.is_err());
+    assert!(
+        access
+            .redeem_code(code, client(CLIENT), None, VERIFIER)
+            .await
+            .is_err()
+    );
     assert!(access.authenticate_grant(token, |_| true).is_none());
     assert!(!access.still_knows(&principal));
     let _ = root.shutdown().await;
@@ -69,7 +96,10 @@ async fn a_grant_ends_with_the_key_that_consented() {
     let (grant, terms) = consent();
     let (_, code) = access.grant(&shared, grant, terms).await.unwrap();
     let code = code.expose_secret();
-    let tokens = access.redeem_code(code, CLIENT, None, VERIFIER).await.unwrap();
+    let tokens = access
+        .redeem_code(code, client(CLIENT), None, VERIFIER)
+        .await
+        .unwrap();
     let token = tokens.access.expose_secret();
     assert!(access.authenticate_grant(token, |_| true).is_some());
 

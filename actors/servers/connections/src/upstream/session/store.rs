@@ -11,6 +11,7 @@ use troupe_protocol::server::{ServerName, Sharing};
 use troupe_protocol::upstream::UpstreamInfo;
 use troupe_runtime::Deadline;
 use troupe_secrets::vault::{VaultError, VaultHandle};
+use troupe_store::life_cycle::{Audit, LifeCycle, PersonalData, Restore};
 use troupe_store::{RecordBatch, ReplicatedTree, Store, StoreError, WriteError};
 
 use super::last_use::LastUse;
@@ -26,6 +27,9 @@ const WRITE_WITHIN: Duration = Duration::from_secs(2);
 const INSTRUCTIONS_BYTES_MAX: usize = 4 * 1024;
 /// Records of one person's clients at one server. The oldest makes room, and its client then counts as a new one.
 const USES_OF_PERSON_MAX: usize = 64;
+
+/// A session that has ended must not go on.
+const LIFE_CYCLE: LifeCycle = LifeCycle::new(Restore::Keep, PersonalData::OfIdentity("/owner"), Audit::None);
 
 /// What a connection needs to continue a session.
 #[derive(Clone, Serialize, Deserialize)]
@@ -82,7 +86,7 @@ impl fmt::Debug for StoredSessions {
 }
 
 fn tree(store: &Store) -> ReplicatedTree<SessionRecord> {
-    store.replicated("server_sessions", 1)
+    store.replicated("server_sessions", 1, LIFE_CYCLE)
 }
 
 impl StoredSessions {

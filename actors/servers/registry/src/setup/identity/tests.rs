@@ -4,11 +4,12 @@ use futures::future::BoxFuture;
 use secrecy::SecretString;
 use serde_json::json;
 use troupe_protocol::capacity::Capacity;
+use troupe_secrets::vault::VAULT_TREE;
+use troupe_store::life_cycle::LifeCycle;
 use troupe_store::{RecordBatch, ReplicatedTree, Store};
 
 use super::*;
 use crate::SecretSealer;
-use crate::belongings::VAULT;
 
 const ACCOUNT: &str = "secret/mine/of/ada/old/value/token";
 
@@ -55,7 +56,7 @@ fn put(draft: &mut RegistryDraft, server: &str, host: &str) {
 
 /// Writes the changes. Returns the keys of the vault afterwards.
 async fn apply(store: &Store, change: impl FnOnce(&mut RegistryDraft)) -> Vec<String> {
-    let vault = store.replicated::<String>(VAULT, 1);
+    let vault = store.replicated::<String>(VAULT_TREE, 1, LifeCycle::TEST);
     let sealer = Arc::new(OpenVault(vault.clone()));
     let node = troupe_protocol::id::NodeId::from_ulid(1_u128.into());
     let mut draft = RegistryDraft::read(store, sealer, Capacity::DEFAULT, ClusterFormat::V4, node)
@@ -69,7 +70,7 @@ async fn apply(store: &Store, change: impl FnOnce(&mut RegistryDraft)) -> Vec<St
 async fn with_account(folder: &tempfile::TempDir) -> Store {
     let store = Store::open(folder.path()).unwrap();
     apply(&store, |draft| put(draft, "old", "a.example")).await;
-    let vault = store.replicated::<String>(VAULT, 1);
+    let vault = store.replicated::<String>(VAULT_TREE, 1, LifeCycle::TEST);
     vault.put(ACCOUNT, &"token".to_owned()).await.unwrap();
     store
 }

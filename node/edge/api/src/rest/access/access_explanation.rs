@@ -5,11 +5,14 @@ use std::time::Duration;
 use axum::{Json, extract::State};
 use serde_json::{Value, value::to_raw_value};
 use troupe_edge::{ApiError, ApiJson, ApiResult};
-use troupe_policy::{Action, Arguments, Reason, arguments_read_by};
+use troupe_policy::{Action, Arguments, Caller, Policy, Reason, arguments_read_by};
 use troupe_protocol::condition::may_have_argument;
 use troupe_protocol::text::nearest;
 use troupe_protocol::{
-    access::{AccessExplanation, AccessQuestion, Principal, RuleCaller, RuleEffect, ToolAnnotations, Via},
+    access::{
+        AccessExplanation, AccessQuestion, CredentialDecision, Grant, Principal, RuleCaller, RuleEffect,
+        ToolAnnotations, Via,
+    },
     error::Code,
     jsonrpc::edit,
     server::{ServerName, name::BUILTIN_SERVER},
@@ -163,10 +166,9 @@ async fn explained(
         }
         _ => {}
     }
-    let address = principal.virtual_server().map(ServerName::as_str);
-    let is_admitted = state.access.policy().admits_at(principal, address);
-    if !is_admitted {
-        reason.push_str(". The API key works only at the addresses of certain virtual servers");
+    let refusal = refusal_at_entry(state, &caller, server).filter(|_| decision.allowed);
+    if let Some(refusal) = &refusal {
+        reason = format!("{reason}. But {refusal}");
     }
     let conditions = policy.conditions_on(&caller, server.as_str(), &action);
     let missing = missing_arguments(&conditions, &listed.input_schema);
@@ -174,12 +176,77 @@ async fn explained(
         reason = format!("{reason}. {warning}");
     }
     Ok(AccessExplanation {
-        allowed: decision.allowed && is_admitted,
+        allowed: decision.allowed && refusal.is_none(),
+        differing: differing(state, &policy, &caller, server, &action),
         closed_by,
         reason,
         rule: rule.and_then(|rule| policy.rule(rule)).cloned(),
         depends_on_arguments: conditional.is_some(),
     })
+}
+
+/// Why a request with the caller's key would not reach the gate.
+fn refusal_at_entry(state: &ApiState, caller: &Caller<'_>, server: &ServerName) -> Option<String> {
+    caller.key()?;
+    let principal = caller.principal;
+    if !state
+        .access
+        .policy()
+        .admits_at(principal, principal.virtual_server().map(ServerName::as_str))
+    {
+        return Some("the API key works only at the addresses of certain virtual servers".to_owned());
+    }
+    if let Err(refusal) = state.check_vouched(principal) {
+        return Some(refusal.problem().detail.clone());
+    }
+    let grant = caller.grant()?;
+    state.grant_refusal(grant, &address_for(grant, principal, server))
+}
+
+/// The address at which a client would make the request.
+fn address_for(grant: &Grant, principal: &Principal, server: &ServerName) -> String {
+    match principal.virtual_server() {
+        Some(name) => format!("/mcp/virtual/{name}"),
+        None if grant.address == "/mcp" || grant.server() == Some(BUILTIN_SERVER) => grant.address.clone(),
+        None => format!("/mcp/servers/{server}"),
+    }
+}
+
+/// The credentials of a user that get another decision than the user.
+fn differing(
+    state: &ApiState,
+    policy: &Policy,
+    person: &Caller<'_>,
+    server: &ServerName,
+    action: &Action<'_>,
+) -> Vec<CredentialDecision> {
+    let Some(user) = person.user().filter(|_| person.key().is_none()) else {
+        return Vec::new();
+    };
+    let mut credentials = state.access.last_tokens_of(user);
+    for key in state.access.list() {
+        if key.user.as_ref() == Some(&user.name) {
+            credentials.extend(state.access.principal_of_key(key.id));
+        }
+    }
+    let usual = policy.decide(person, server.as_str(), action);
+    let mut found = Vec::new();
+    for mut principal in credentials {
+        principal.via.clone_from(&person.principal.via);
+        let caller = policy.caller(&principal);
+        let decision = policy.decide(&caller, server.as_str(), action);
+        let refusal = refusal_at_entry(state, &caller, server);
+        let allowed = decision.allowed && refusal.is_none();
+        let is_asked_alike = (decision.reason == Reason::Asks) == (usual.reason == Reason::Asks);
+        if allowed != usual.allowed || (allowed && !is_asked_alike) {
+            found.push(CredentialDecision {
+                name: principal.name,
+                allowed,
+                reason: refusal.unwrap_or_else(|| decision.reason.to_string()),
+            });
+        }
+    }
+    found
 }
 
 /// The reason for a decision on the resources and prompts of a server, and the rules for its tools.
@@ -278,7 +345,10 @@ pub(super) fn named(state: &ApiState, name: &str) -> ApiResult<Principal> {
         keys.iter()
             .find(|key| key.name == name || key.id.to_string() == name)
     });
-    let found = found.map(|key| Principal::of_key(key.name.clone(), key.role, key.id));
+    let found = found.map(|key| {
+        let refused = || Principal::of_key(key.name.clone(), key.role, key.id);
+        state.access.principal_of_key(key.id).unwrap_or_else(refused)
+    });
     found.ok_or_else(|| {
         let detail =
             format!("no user or key is named {name:?}; see `troupe user list` and `troupe key list`");

@@ -133,7 +133,7 @@ async fn begin_sign_in(
         }
         Err(error) => {
             tracing::warn!(%error, "account sign-in is unavailable");
-            state.audit_failed_sign_in(from.map(|Extension(ConnectInfo(from))| from), &error);
+            state.audit_failed_sign_in(from.map(|Extension(ConnectInfo(from))| from), None, &error);
             back_refused(&state, &error.code().to_string()).into_response()
         }
     })
@@ -173,7 +173,13 @@ async fn complete_sign_in(
         Err(refused) => {
             let problem = refused.problem();
             let from = from.map(|Extension(ConnectInfo(from))| from);
-            state.audit_failed_sign_in(from, &problem.detail);
+            // The detail names the account, which must not return to the log after an erasure.
+            let reason = if refused.holder().is_some() {
+                "the user is deactivated or removed"
+            } else {
+                &problem.detail
+            };
+            state.audit_failed_sign_in(from, refused.holder(), &reason);
             (
                 AppendHeaders([(header::SET_COOKIE, forget)]),
                 back_refused(&state, &problem.code),

@@ -126,6 +126,8 @@ fn summary_of(state: &ApiState, asked: &str) -> Option<ClientSummary> {
     let (mut keys, mut revoked_keys) = (state.access.list(), state.access.revoked_keys());
     keys.retain(|key| holder_of(&key.name, key.user.as_deref()) == client);
     revoked_keys.retain(|key| holder_of(&key.name, key.user.as_deref()) == client);
+    // An earlier user may have had the name.
+    revoked_keys.retain(|key| user.is_none_or(|user| user.created_at <= key.revoked_at));
     let asked = asked.strip_prefix("key:").unwrap_or(asked);
     let key = keys.iter().find(|key| key.name == asked);
     let is_revoked = revoked_keys.iter().any(|key| key.name == asked);

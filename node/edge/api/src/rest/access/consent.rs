@@ -3,15 +3,19 @@
 use axum::{Json, extract::State};
 use http::HeaderMap;
 use secrecy::ExposeSecret;
+use troupe_config::AutoSwitch;
 use troupe_edge::{ApiError, ApiJson, ApiResult, Caller, Proof};
-use troupe_identity::access::AccessError;
+use troupe_identity::access::{AccessError, CodeTerms, NewGrant};
+use troupe_identity::client::AuthMethod;
+use troupe_policy::{Action, KeyFacts, Policy};
 use troupe_protocol::{
-    access::{Consent, ConsentAnswer, ConsentRequest, Grant, NewKey, Role},
+    access::{Consent, ConsentAnswer, ConsentRequest, Grant, KeyScope, Principal, Role, Via},
     error::Code,
+    server::{ServerName, name::BUILTIN_SERVER},
 };
 use utoipa_axum::{router::OpenApiRouter, routes};
 
-use super::keys::check_own_key;
+use super::keys::{check_evasion, judges_only_key_roles};
 use crate::oauth::authorization::{Authorization, Kind};
 use crate::state::ApiState;
 
@@ -34,14 +38,17 @@ async fn check_consent(
 ) -> ApiResult<Json<Consent>> {
     check_own_page(&state, &caller, &headers)?;
     let authorization = Authorization::read(&state, &headers, &request.query).await?;
-    let refusal = match authorization.terms(&state) {
-        Ok((grant, _)) => {
-            let refused = check_person(&state, &caller, &grant).await.err();
-            refused.map(|error| Kind::AccessDenied.because(error.to_string()))
+    let servers = match authorization.terms(&state) {
+        Ok((grant, terms)) => {
+            let new = new_grant(&state, &caller, grant, request)?;
+            match check_person(&state, &caller, &new).await {
+                Ok(key) => Ok(reached_servers(&state, &new.grant, key, &terms)),
+                Err(error) => Err(Kind::AccessDenied.because(error.to_string())),
+            }
         }
-        Err(error) => Some(error),
+        Err(error) => Err(error),
     };
-    Ok(Json(authorization.consent(refusal)))
+    Ok(Json(authorization.consent(servers)))
 }
 
 /// Approves or declines a client's authorization request. An approval creates a key for the client. Only the web UI
@@ -64,9 +71,10 @@ async fn answer_consent(
     };
     let redirect_url = match terms {
         Ok((grant, terms)) => {
-            let audited = state.auditing(&caller, "key.create", &format!("client from {}", grant.site));
-            let granted = match check_person(&state, &caller, &grant).await {
-                Ok(()) => state.access.grant(&caller.principal, grant, terms).await,
+            let new = new_grant(&state, &caller, grant, request)?;
+            let audited = state.auditing(&caller, "key.create", &format!("client from {}", new.grant.site));
+            let granted = match check_person(&state, &caller, &new).await {
+                Ok(_) => state.access.grant(&caller.principal, new, terms).await,
                 Err(refused) => Err(refused),
             };
             audited.ended(&granted);
@@ -88,10 +96,79 @@ fn check_own_page(state: &ApiState, caller: &Caller, headers: &HeaderMap) -> Api
     Err(ApiError::new(Code::Forbidden, detail))
 }
 
-async fn check_person(state: &ApiState, caller: &Caller, grant: &Grant) -> Result<(), AccessError> {
-    if !caller.principal.may(Role::Admin) {
-        // No limit can name the new key, because its name is random.
-        check_own_key(state, caller, &NewKey::new("", Role::User))?;
+fn new_grant(
+    state: &ApiState,
+    caller: &Caller,
+    grant: Grant,
+    request: ConsentRequest,
+) -> ApiResult<NewGrant> {
+    for name in &request.servers {
+        ServerName::new(name)
+            .map_err(|error| ApiError::new(Code::InvalidField, format!("`servers`: {error}")))?;
     }
-    state.access.check_grant(&caller.principal, grant).await
+    let scope = KeyScope {
+        servers: request.servers,
+        read_only: request.read_only,
+        ..KeyScope::default()
+    };
+    let role = if judges_only_key_roles(state) {
+        caller.principal.role.min(Role::Operator)
+    } else {
+        Role::User
+    };
+    Ok(NewGrant { grant, scope, role })
+}
+
+/// Returns the key that the consent would create.
+async fn check_person(state: &ApiState, caller: &Caller, new: &NewGrant) -> Result<KeyFacts, AccessError> {
+    if !caller.principal.may(Role::Admin) {
+        let setting_off = match state.config.edge.user_clients {
+            AutoSwitch::Auto if !state.config.edge.user_keys => Some("edge.user_keys"),
+            AutoSwitch::Off => Some("edge.user_clients"),
+            AutoSwitch::Auto | AutoSwitch::On => None,
+        };
+        if let Some(setting) = setting_off {
+            return Err(AccessError::OwnKey(format!(
+                "only administrators can connect clients, because {setting} is off"
+            )));
+        }
+        // No limit can name the new key, because its name is random.
+        check_evasion(state, caller, "")?;
+    }
+    state.access.check_grant(&caller.principal, new).await
+}
+
+/// The servers that the rules would let a client with this key use.
+fn reached_servers(state: &ApiState, grant: &Grant, mut key: KeyFacts, terms: &CodeTerms) -> Vec<String> {
+    if let Some((consent, document)) = key.consent.as_mut().zip(terms.document.as_ref()) {
+        consent.is_verified = document.allows(AuthMethod::PrivateKeyJwt);
+    }
+    let mut principal = Principal::of_key(key.name.clone(), key.role, key.id);
+    let mut records = state.access.policy().load().records();
+    records.keys.push(key);
+    let policy = Policy::new(records);
+    let registry = state.registry.view();
+    let mut servers: Vec<String> = registry.enabled().map(|entry| entry.name.to_string()).collect();
+    servers.push(BUILTIN_SERVER.to_owned());
+    servers.sort();
+    servers.dedup();
+    if let Some(name) = grant.virtual_server() {
+        let Some(server) = state.virtual_servers.get(name) else {
+            return Vec::new();
+        };
+        let via = Via::new(
+            &server.name,
+            registry.entry(name).is_some(),
+            &server.definition.items,
+        );
+        servers.retain(|server| via.leads_to(server));
+        principal = principal.through(via);
+    }
+    // The built-in server calls the others.
+    if let Some(only) = grant.server().filter(|name| *name != BUILTIN_SERVER) {
+        servers.retain(|server| server == only);
+    }
+    let caller = policy.caller(&principal);
+    servers.retain(|server| policy.decide(&caller, server, &Action::Anything).allowed);
+    servers
 }

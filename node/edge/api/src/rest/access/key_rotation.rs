@@ -34,10 +34,7 @@ async fn rotate_key(
     ApiJson(rotation): ApiJson<KeyRotation>,
 ) -> ApiResult<Json<CreatedKey>> {
     check_overlap(&rotation)?;
-    let key: KeyId = id.parse().map_err(|_| {
-        let detail = format!("key {id:?} does not exist; see `troupe key list`");
-        ApiError::new(Code::KeyNotFound, detail)
-    })?;
+    let key = super::keys::key_id(&id)?;
     let mut known = state.access.keys_for(&caller.principal).into_iter();
     let known = known.find(|known| known.id == key);
     let is_admin = caller.principal.may(Role::Admin);

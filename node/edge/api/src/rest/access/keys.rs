@@ -1,25 +1,29 @@
 //! API keys.
 
-use axum::{Json, extract::State, response::IntoResponse};
+use axum::{Extension, Json, extract::State, response::IntoResponse};
 use http::{HeaderMap, StatusCode};
 use secrecy::ExposeSecret;
 use troupe_connections::upstream::is_secret_of_owner;
 use troupe_edge::{ApiError, ApiJson, ApiPath, ApiQuery, ApiResult, Caller};
 use troupe_identity::access::AccessError;
+use troupe_policy::CallerUse;
 use troupe_protocol::{
-    access::{KeyId, KeyInfo, NewKey, Role},
+    access::{KeyId, KeyInfo, NewKey, Role, RuleCaller},
     api::{CreatedKey, Page, PageQuery},
+    cluster::ClusterFormat,
     error::Code,
 };
 use utoipa_axum::{router::OpenApiRouter, routes};
 
 use crate::rest::servers::server_accounts;
 use crate::state::ApiState;
+use crate::status::findings::Cautions;
 
 pub fn routes() -> OpenApiRouter<ApiState> {
     OpenApiRouter::new()
         .routes(routes!(list_keys, create_key))
         .routes(routes!(revoke_key))
+        .routes(routes!(take_over_key))
 }
 
 /// Lists the API keys without their secret part. Administrators and auditors see all keys; other users see their own keys.
@@ -69,8 +73,10 @@ async fn create_key(
     };
     audited.ended(&made);
     let (info, key) = made?;
+    let caution = info.sponsor.map(|_| "this key stops when the person who made it leaves, until an administrator runs `troupe key take-over`".to_owned());
     Ok((
         StatusCode::CREATED,
+        Extension(Cautions(Vec::from_iter(caution))),
         Json(CreatedKey {
             info,
             key: key.expose_secret().to_owned(),
@@ -79,16 +85,41 @@ async fn create_key(
     ))
 }
 
-/// Users may not be allowed to create keys, and a new key must not evade a limit on another key.
-pub(super) fn check_own_key(state: &ApiState, caller: &Caller, new: &NewKey) -> Result<(), AccessError> {
+fn check_own_key(state: &ApiState, caller: &Caller, new: &NewKey) -> Result<(), AccessError> {
     if !state.config.edge.user_keys {
         let reason = "only administrators can create API keys, because edge.user_keys is off";
         return Err(AccessError::OwnKey(reason.to_owned()));
     }
+    if new.role < caller.principal.role && judges_only_key_roles(state) {
+        return Err(AccessError::OwnKey(format!(
+            "`role` must be `{}`, your own role, because access rules depend on the role",
+            caller.principal.role
+        )));
+    }
+    check_evasion(state, caller, &new.name)
+}
+
+/// Whether rules name roles while nodes of release 0.4 run, which do not look at the role of a key's user.
+pub(super) fn judges_only_key_roles(state: &ApiState) -> bool {
+    let policy = state.access.policy().load();
+    let mut named = policy.rules().flat_map(|rule| rule.definition.named());
+    state.registry.cluster_format() < ClusterFormat::V5
+        && named.any(|caller| matches!(caller, RuleCaller::Role(_)))
+}
+
+/// A user's new key must not evade a limit on another key, nor a condition at a node of release 0.4.
+pub(super) fn check_evasion(state: &ApiState, caller: &Caller, new_name: &str) -> Result<(), AccessError> {
+    if state.access.policy().load().caller_use(|rule| !rule.is_of_owner) > CallerUse::User {
+        let known = state
+            .registry
+            .cluster_format()
+            .require(ClusterFormat::V5, "a user's own key beside conditions on callers");
+        known.map_err(|error| AccessError::OwnKey(error.to_string()))?;
+    }
     let own = caller.principal.key_id.map(|_| caller.principal.name.as_str());
     let limits = state.limits.list();
     let mut limited = limits.iter().filter_map(|limit| limit.definition.key.as_deref());
-    match limited.find(|name| *name == new.name || Some(*name) == own) {
+    match limited.find(|name| *name == new_name || Some(*name) == own) {
         Some(name) => Err(AccessError::OwnKey(format!(
             "a limit applies to the API key `{name}`; ask an administrator to create the key"
         ))),
@@ -105,13 +136,9 @@ async fn revoke_key(
     State(state): State<ApiState>,
     caller: Caller,
     ApiPath(id): ApiPath<String>,
-) -> ApiResult<StatusCode> {
-    let key: KeyId = id.parse().map_err(|_| {
-        ApiError::new(
-            Code::KeyNotFound,
-            format!("key {id:?} does not exist; see `troupe key list`"),
-        )
-    })?;
+) -> ApiResult<(Extension<Cautions>, StatusCode)> {
+    let key = key_id(&id)?;
+    let keys_before = state.access.keys_for(&caller.principal);
     let known = state.access.keys_for(&caller.principal).into_iter();
     let known = known
         .map(|known| (known.id, known.name))
@@ -123,8 +150,57 @@ async fn revoke_key(
         false => Err(AccessError::NotFound { id: key }),
     };
     audited.ended(&revoked);
-    revoked?;
+    let cautions = connected_with(&state, &revoked?, keys_before);
     // The accounts of a key without a user.
     server_accounts::remove(&state, |secret| is_secret_of_owner(secret, &key.to_string())).await?;
-    Ok(StatusCode::NO_CONTENT)
+    Ok((Extension(Cautions(cautions)), StatusCode::NO_CONTENT))
+}
+
+/// Names the clients to which a browser with this key has consented.
+fn connected_with(state: &ApiState, revoked: &KeyInfo, keys: Vec<KeyInfo>) -> Vec<String> {
+    let mut cautions = Vec::new();
+    for key in keys {
+        if let Some(grant) = key.grant
+            && key.created_by == revoked.name
+            && key.created_at >= revoked.created_at
+        {
+            let outcome = if state.access.has_key(key.id) {
+                format!("still works; to end it, run `troupe key revoke {}`", key.id)
+            } else {
+                "has ended with it".to_owned()
+            };
+            cautions.push(format!(
+                "the client {} from {} was connected with this key, and {outcome}",
+                key.name, grant.site
+            ));
+        }
+    }
+    cautions
+}
+
+/// Takes over a key for a program that depends on the person who made it. The key then works as if the caller had
+/// made it, with the same secret.
+#[utoipa::path(
+    post, path = "/api/v1/keys/{id}/take-over", tag = "keys", params(("id" = KeyId, Path)),
+    responses((status = 200, body = KeyInfo))
+)]
+async fn take_over_key(
+    State(state): State<ApiState>,
+    caller: Caller,
+    ApiPath(id): ApiPath<String>,
+) -> ApiResult<Json<KeyInfo>> {
+    let key = key_id(&id)?;
+    let audited = state.auditing(&caller, "key.change", &id);
+    let taken = state.access.take_over_key(key, &caller.principal).await;
+    audited.ended(&taken);
+    Ok(Json(taken?))
+}
+
+pub(super) fn key_id(id: &str) -> ApiResult<KeyId> {
+    id.parse().map_err(|_| {
+        ApiError::new(
+            Code::KeyNotFound,
+            format!("key {id:?} does not exist; see `troupe key list`"),
+        )
+    })
 }

@@ -36,7 +36,7 @@ use troupe_setup::references::{Refers, Target};
 use utoipa_axum::{router::OpenApiRouter, routes};
 
 use crate::state::ApiState;
-use crate::status::{findings::Cautions, setup::override_warning};
+use crate::status::{findings::Cautions, setup::override_warning, sponsored_keys};
 
 pub fn routes() -> OpenApiRouter<ApiState> {
     OpenApiRouter::new()
@@ -123,6 +123,7 @@ async fn change_user(
     audited.ended(&changed);
     let user = changed?;
     let mut cautions = Vec::from_iter(override_warning(&state, &user).map(|warning| warning.text));
+    cautions.extend(sponsored_keys::cautions(&state, &[user.id]));
     if let Some(before) = before {
         for group in state.access.provisioned_groups().unwrap_or_default() {
             if before.groups.contains(&group) != user.groups.contains(&group) {
@@ -158,12 +159,12 @@ async fn remove_user(
     let audited = state.auditing(&caller, "user.remove", &name);
     let removed = state.access.remove_user(&name).await;
     audited.ended(&removed);
-    state.setups.set_user_aside(&removed?).await?;
+    let removed = removed?;
+    let mut cautions = sponsored_keys::cautions(&state, &[removed.id]);
+    cautions.extend(caution);
+    state.setups.set_user_aside(&removed).await?;
     state.vault.refresh().await;
-    Ok((
-        Extension(Cautions(Vec::from_iter(caution))),
-        StatusCode::NO_CONTENT,
-    ))
+    Ok((Extension(Cautions(cautions)), StatusCode::NO_CONTENT))
 }
 
 /// Creates a link that signs the user in once. Earlier links of the user stop working.

@@ -48,7 +48,7 @@ async fn login(
         && refused.problem().status == StatusCode::UNAUTHORIZED
     {
         let from = from.map(|Extension(ConnectInfo(from))| from);
-        state.audit_failed_sign_in(from, &refused.problem().detail);
+        state.audit_failed_sign_in(from, None, &refused.problem().detail);
     }
     let (principal, token) = signed_in?;
     state.record(&principal, "session.open", &principal.name);

@@ -10,14 +10,13 @@ use futures::{StreamExt, stream};
 use http::header;
 use serde_json::json;
 use troupe_assistant::conversation::ConversationError;
-use troupe_assistant::documents::DocumentError;
+use troupe_assistant::documents::{DocumentError, backup::given_by};
 use troupe_edge::{ApiResult, Caller};
-use troupe_protocol::access::Principal;
+use troupe_protocol::access::{Principal, Role};
 use troupe_protocol::document::DocumentId;
 use troupe_protocol::id::ConversationId;
 use utoipa_axum::{router::OpenApiRouter, routes};
 
-use super::{documents_of, principal_of_key};
 use crate::state::ApiState;
 
 /// Two empty blocks end an archive.
@@ -79,7 +78,7 @@ fn list(state: &ApiState, principal: &Principal) -> ApiResult<(Vec<Principal>, V
     });
     let mut owners = vec![principal.clone()];
     if user.is_some() {
-        owners.extend(keys.iter().map(|key| principal_of_key(key.id)));
+        owners.extend(keys.iter().map(|key| Principal::of_key("", Role::User, key.id)));
     }
     let instructions = state.conversations.instructions(principal)?.text;
     let about = json!({ "user": user, "keys": keys, "instructions": instructions });
@@ -91,7 +90,7 @@ fn list(state: &ApiState, principal: &Principal) -> ApiResult<(Vec<Principal>, V
             parts.push(Part::Chat(chat, position));
         }
     }
-    let mut documents = documents_of(state, &identities)?;
+    let mut documents = given_by(&state.store, &identities)?;
     documents.retain(|id| !state.documents.is_withdrawn(*id, principal));
     parts.extend(documents.into_iter().map(Part::Document));
     parts.push(Part::End);

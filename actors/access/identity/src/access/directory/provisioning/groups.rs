@@ -2,7 +2,7 @@
 
 use std::collections::HashSet;
 
-use troupe_protocol::access::{Delegation, NewGroup, RuleCaller, UserId};
+use troupe_protocol::access::{Delegation, NewGroup, RuleCaller, User, UserId};
 use troupe_store::RecordBatch;
 
 use super::record::{Record, free_name};
@@ -61,13 +61,8 @@ impl Access {
                 .parse::<UserId>()
                 .ok()
                 .filter(|id| provisioned.contains(id));
-            let Some(user) = id.and_then(|id| directory.user(id)) else {
-                return Err(AccessError::Rule(format!(
-                    "the member `{member:.64}` is not the `id` of a provisioned user; create the user first. Groups \
-                     cannot be members"
-                )));
-            };
-            wanted.insert(user.id);
+            // Others, such as nested groups, are skipped: the provider would not correct and repeat its request.
+            wanted.extend(id.and_then(|id| directory.user(id)).map(|user| user.id));
         }
         for user in directory.users.values() {
             let is_member = user.groups.iter().any(|name| name == group);
@@ -81,10 +76,34 @@ impl Access {
             let mut user = user.clone();
             if is_member {
                 user.groups.retain(|name| name != group);
+                self.note_removal(batch, &user, [group])?;
             } else {
                 user.groups.push(group.to_owned());
             }
             self.kept.directory.replace_user(batch, &user)?;
+        }
+        Ok(())
+    }
+
+    /// Keeps the user's earlier claims from making the user a member of these groups.
+    pub(super) fn note_removal<'a>(
+        &self,
+        batch: &mut RecordBatch,
+        user: &User,
+        groups: impl IntoIterator<Item = &'a str> + Clone,
+    ) -> Result<(), AccessError> {
+        let directory = self.state.directory();
+        for proof in directory.proofs_of(user) {
+            let mut proof = proof.clone();
+            proof
+                .removed_from
+                .retain(|group, _| directory.groups.contains_key(group));
+            // The provider's clock may be ahead.
+            let at = now().max(proof.stated_at);
+            for group in groups.clone() {
+                proof.removed_from.insert(group.to_owned(), at);
+            }
+            self.kept.directory.put_proof(batch, &proof)?;
         }
         Ok(())
     }
@@ -101,6 +120,7 @@ impl Access {
             return Ok(());
         };
         for user in directory.without_group(name)? {
+            self.note_removal(batch, &user, [name.as_str()])?;
             self.kept.directory.replace_user(batch, &user)?;
         }
         let rules = rules_naming(directory.rules.values(), &RuleCaller::Group(name.clone()));

@@ -4,7 +4,8 @@ use std::collections::HashSet;
 
 use sha2::{Digest, Sha256};
 use troupe_protocol::access::{User, UserId};
-use troupe_store::{RecordBatch, ReplicatedTree, Store, StoreError};
+use troupe_store::life_cycle::{Audit, LifeCycle, PersonalData, Restore};
+use troupe_store::{RecordBatch, RecordChange, ReplicatedTree, Store, StoreError};
 
 use super::record::{EXTERNAL_ID, Record};
 use super::{Provision, ProvisionedKind, ids_of};
@@ -18,8 +19,13 @@ const VALUES_TREE: &str = "provisioned_values";
 const GROUP_NAME: &str = "name";
 const SCHEMA: u16 = 1;
 
+const RECORDS_LIFE_CYCLE: LifeCycle =
+    LifeCycle::new(Restore::Replace, PersonalData::ErasedByOwner, Audit::None);
+const VALUES_LIFE_CYCLE: LifeCycle =
+    LifeCycle::new(Restore::Replace, PersonalData::ErasedByOwner, Audit::None);
+
 #[derive(Clone)]
-pub(in crate::access::directory) struct ProvisionedTrees {
+pub(in crate::access) struct ProvisionedTrees {
     records: ReplicatedTree<Record>,
     values: ReplicatedTree<UserId>,
 }
@@ -27,8 +33,8 @@ pub(in crate::access::directory) struct ProvisionedTrees {
 impl ProvisionedTrees {
     pub fn open(store: &Store) -> Self {
         Self {
-            records: store.replicated(RECORDS_TREE, SCHEMA),
-            values: store.replicated(VALUES_TREE, SCHEMA),
+            records: store.replicated(RECORDS_TREE, SCHEMA, RECORDS_LIFE_CYCLE),
+            values: store.replicated(VALUES_TREE, SCHEMA, VALUES_LIFE_CYCLE),
         }
     }
 
@@ -186,6 +192,26 @@ impl ProvisionedTrees {
     pub(super) fn put_deleted(&self, batch: &mut RecordBatch, mut record: Record) -> Result<(), StoreError> {
         record.attributes.retain(|attribute, _| attribute == EXTERNAL_ID);
         self.records.put_into(batch, &deleted_key(record.id), &record)
+    }
+
+    /// A record of a backup, with the provider's later deactivation or deletion of its user. The provider can then lift that.
+    pub fn restored(&self, change: RecordChange) -> Result<RecordChange, String> {
+        if change.tree != RECORDS_TREE {
+            return Ok(change);
+        }
+        let Some(mut record) = change.value::<Record>()? else {
+            return Ok(change);
+        };
+        for key in [format!("user/{}", record.id), deleted_key(record.id)] {
+            let present = self.records.get(&key).map_err(|error| error.to_string())?;
+            if let Some(present) = present.filter(|present| present.is_inactive) {
+                record.is_inactive = true;
+                record.suspended = present.suspended;
+                record.attributes.insert("active".to_owned(), false.into());
+                return change.with_value(&record);
+            }
+        }
+        Ok(change)
     }
 
     /// Notes an administrator's deactivation, which the provider cannot lift.

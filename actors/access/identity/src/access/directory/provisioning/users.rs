@@ -66,11 +66,17 @@ impl Access {
         record.is_inactive = true;
         for user in self.users_of(&record) {
             let mut user = record.apply_to(user);
+            let left = user
+                .groups
+                .iter()
+                .filter(|group| provisioned_groups.contains(*group));
+            self.note_removal(batch, &user, left.map(String::as_str))?;
             user.groups.retain(|group| !provisioned_groups.contains(group));
             self.kept.replace_user(&self.state, batch, &user)?;
             self.kept.revoke_credentials(&self.state, batch, user.id);
             for key in self.state.sponsored_by(user.id) {
-                self.kept.remove_key(batch, key);
+                self.kept.keep_key(batch, key.id)?;
+                self.kept.replace_key(batch, &key.orphaned())?;
             }
         }
         // After an unlink, the account would otherwise get a new, active user.
@@ -180,17 +186,20 @@ impl Access {
         if self.provisioned().of_user(user)?.is_some() {
             return Ok(None);
         }
+        // A new person with the address of a deleted one.
+        let deleted = self.provisioned().deleted(user)?;
+        if deleted.is_some_and(|deleted| deleted.external_id() != record.external_id()) {
+            return Ok(None);
+        }
         if record.account.is_some() {
             return Err(AccessError::Taken(format!(
                 "user `{0}` exists, but `externalId` is not an account of that user. If both are one person, check \
                  that `externalId` is the claim that oauth.subject_claim names, and link the person's account with \
-                 `troupe user link` after the first sign-in. Otherwise rename or remove the user `{0}`",
+                 `troupe user link` after the first sign-in. Otherwise remove the user `{0}`",
                 user.name
             )));
         }
-        let deleted = self.provisioned().deleted(user)?;
-        let is_same_person = deleted.is_none_or(|deleted| deleted.external_id() == record.external_id());
-        Ok(is_same_person.then_some(user))
+        Ok(Some(user))
     }
 
     /// Only an administrator can tell that a further account is the same person.

@@ -7,6 +7,7 @@ use serde_json::value::RawValue;
 use sha2::{Digest, Sha256};
 use troupe_protocol::mcp::{Descriptor, ListKind, Profile};
 use troupe_protocol::server::ServerName;
+use troupe_store::life_cycle::{Audit, LifeCycle, PersonalData, Restore, ServerRemoval};
 use troupe_store::{RECORD_BYTES_MAX, ReplicatedTree, Store};
 
 use crate::upstream::transport::stdio::package_locks::{pack, unpack};
@@ -17,8 +18,12 @@ const JSON_BYTES_MAX: usize = 2 * 1024 * 1024;
 const PACKED_BYTES_MAX: usize = RECORD_BYTES_MAX - 4 * 1024;
 const DIGEST_BYTES: usize = 16;
 
+/// A restore must not replace the lists that servers have given since.
+const LIFE_CYCLE: LifeCycle = LifeCycle::new(Restore::Keep, PersonalData::OfIdentity("/owner"), Audit::None)
+    .by_server(ServerRemoval::Delete);
+
 pub(super) fn tree(store: &Store) -> ReplicatedTree<ListRecord> {
-    store.replicated("server_lists", 1)
+    store.replicated("server_lists", 1, LIFE_CYCLE)
 }
 
 /// Which list of a server, and of which connection.

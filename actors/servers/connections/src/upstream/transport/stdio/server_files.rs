@@ -14,6 +14,7 @@ use std::{fmt, fs, io};
 use tempfile::TempDir;
 use troupe_protocol::server::ServerName;
 use troupe_sandbox::{Launcher, layer};
+use troupe_store::files::remove_foreign_folder;
 
 use crate::upstream::sources::ServerSource;
 
@@ -160,7 +161,7 @@ impl Drop for Temporary {
 }
 
 pub(super) fn remove_folder(folder: &Path) {
-    if let Some(error) = fs::remove_dir_all(folder)
+    if let Some(error) = remove_foreign_folder(folder)
         .err()
         .filter(|error| error.kind() != io::ErrorKind::NotFound)
     {

@@ -9,15 +9,17 @@ use futures::StreamExt;
 use tokio::sync::mpsc;
 use tokio_stream::wrappers::ReceiverStream;
 use troupe_assistant::documents;
-use troupe_cluster::log::{BackupHeader, ImageWriter, OWN_TREES, Restored, Spared};
-use troupe_identity::access::{RenamedKey, keys_of_other_nodes, rename_duplicates};
-use troupe_policy::audit::{AuditedRecords, CHAIN_TREE, HEAD_TREE};
+use troupe_cluster::log::{BackupHeader, ImageWriter, Restored, Spared};
+use troupe_identity::access::{RenamedKey, RestoreFilter, keys_of_other_nodes, rename_duplicates};
+use troupe_policy::audit::AuditedRecords;
 use troupe_protocol::access::{Principal, SecretName};
+use troupe_protocol::api::KeptWithdrawals;
 use troupe_protocol::cluster::{ClusterFormat, NodeName};
 use troupe_protocol::time::Timestamp;
 use troupe_runtime::Deadline;
 use troupe_secrets::vault::backup::{SecretsRestore, remove_secrets};
 use troupe_secrets::vault::{self, BackupKey};
+use troupe_store::life_cycle::Restore;
 use troupe_store::replicated::{RecordChange, chunk_of_records, records_of_chunk};
 use troupe_store::{BlobId, BlobWriter, Blobs, Store, files};
 
@@ -27,37 +29,6 @@ use crate::error::BackupError;
 use crate::file::{BackupReader, Header, Part};
 use crate::{Backups, in_background};
 
-/// Not restored: join strings, invitations and login codes that were used since would work again, sessions that ended would go
-/// on, and limits would forget the latest calls.
-const NEVER_RESTORED: &[&str] = &[
-    "invitations",
-    "user_invitations",
-    "sessions",
-    "login_codes",
-    "server_sessions",
-    "limit_loans",
-    // Used refresh tokens would work again, and the current ones would end their grants.
-    "grant_tokens",
-    // An approval that was used must not come back.
-    "approvals",
-    // A pending call that has run since must not come back, and running calls must stay.
-    "kept_results",
-    // Their files are not in the backup.
-    "set_aside",
-    // They would replace the lists that servers have given since.
-    "server_lists",
-    // The nodes of this cluster are still at work on them. A restored user is erased only by a new request.
-    troupe_policy::erasure::TREE,
-    // They tell of this cluster's nodes, and of the restore itself.
-    "events",
-    "event_states",
-    // They follow this cluster's history of calls, which no backup has.
-    "call_troubles",
-    // They name this cluster's nodes. The homes of servers are restored on their own.
-    troupe_placement::FILES_TREE,
-    // The entry of the restore links the backup's audit entries to those of this cluster.
-    HEAD_TREE,
-];
 /// Longest search for files that are in no backup, on other nodes.
 const SEARCH_WITHIN: Duration = Duration::from_secs(120);
 /// Files that are copied to other nodes at the same time.
@@ -76,6 +47,8 @@ pub struct RestoreRequest {
     pub own_keys: Vec<BackupKey>,
     /// How long it may take.
     pub within: Duration,
+    /// Whether keys that were revoked since, and users that were deactivated since, return as they were.
+    pub undoes_withdrawals: bool,
 }
 
 /// What a restore did.
@@ -101,6 +74,7 @@ pub struct RestoreSummary {
     pub keys_renamed: Vec<RenamedKey>,
     /// Administrator keys that were made for nodes which are no members of this cluster.
     pub keys_of_other_nodes: Vec<String>,
+    pub withdrawals: KeptWithdrawals,
 }
 
 impl Backups {
@@ -119,7 +93,8 @@ impl Backups {
         keys.extend(request.own_keys);
         let examined = in_background(move || {
             let mut backup = open(file, &keys)?;
-            let examined = examine_with(&mut backup, |header, change| check(&store, header, change))?;
+            let kept = trees_that(&store, Restore::Keep);
+            let examined = examine_with(&mut backup, |header, change| check(&store, &kept, header, change))?;
             Ok((examined, backup, keys))
         });
         let (examined, backup, keys) = examined.await?;
@@ -127,11 +102,6 @@ impl Backups {
         let is_own = examined.header.origin.authority == self.authority;
         let (examined, secrets) = self.open_secrets(examined, is_own, is_given, keys).await?;
         let with_secrets = !matches!(secrets, SecretsRestore::LeftOut);
-        let spared = Spared {
-            trees: NEVER_RESTORED,
-            growing_trees: &[CHAIN_TREE],
-            records: self.records_kept(&request.by),
-        };
 
         // Until the restored records need them.
         let mut restored_files: Vec<BlobId> = examined.files.iter().cloned().collect();
@@ -141,12 +111,16 @@ impl Backups {
         let available = self.files_available(&examined).await;
         let folder = self.store.folder().to_owned();
         let origin = examined.header.origin.clone();
+        let mut filter = self
+            .restore_filter(&origin, &request.by, request.undoes_withdrawals)
+            .await?;
         let rewritten = in_background(move || {
             let mut rewriting = Rewriting::begin(files::nameless(&folder)?, &origin)?;
-            rewriting.run(backup, &secrets, &available)?;
-            rewriting.finish()
+            rewriting.run(backup, &secrets, &available, &mut filter)?;
+            Ok((rewriting.finish()?, filter))
         });
-        let (records, documents_without_files) = rewritten.await?;
+        let ((records, documents_without_files), filter) = rewritten.await?;
+        let spared = self.spared(&request.by, filter.prepare_removals().await?);
         let audited = self.audited_records().await?;
         // First of all: no server of another cluster may get a secret that has the same name here.
         let removed = match is_own {
@@ -173,7 +147,9 @@ impl Backups {
         let keys_renamed = rename_duplicates(&self.store).await?;
         self.access.refresh().await;
         self.store.show_everywhere().await;
-        self.placement.restored(deadline).await?;
+        let placed = self.placement.restored(deadline).await;
+        let withdrawals = self.erase_again(filter, &request.by).await?;
+        placed?;
         // Only now, so that a failure leaves the restored records usable.
         recorded.map_err(BackupError::Unaudited)?;
         let membership = self.log.membership().borrow().clone();
@@ -193,6 +169,7 @@ impl Backups {
             homes,
             homes_incomplete,
             keys_renamed,
+            withdrawals,
             keys_of_other_nodes: keys_of_other_nodes(&self.store, &members)?,
         })
     }
@@ -259,11 +236,15 @@ impl Backups {
         Ok((examined, secrets))
     }
 
-    /// Records that a restore keeps: the keys of the caller and the nodes, and the vault's key record, so that no rotation is undone.
-    fn records_kept(&self, by: &Principal) -> HashSet<(String, String)> {
-        let mut kept = self.access.kept_by_a_restore(by);
-        kept.extend(vault::KEY_RECORDS.map(|(tree, key)| (tree.to_owned(), key.to_owned())));
-        kept
+    /// Also keeps the keys of the caller and the nodes, and the vault's key record, so that no rotation is undone.
+    fn spared(&self, by: &Principal, mut records: HashSet<(String, String)>) -> Spared {
+        records.extend(self.access.kept_by_a_restore(by));
+        records.extend(vault::KEY_RECORDS.map(|(tree, key)| (tree.to_owned(), key.to_owned())));
+        Spared {
+            trees: trees_that(&self.store, Restore::Keep),
+            growing_trees: trees_that(&self.store, Restore::Merge),
+            records,
+        }
     }
 
     /// Writes the files of the backup to this node, and has a majority of the nodes fetch them.
@@ -318,10 +299,19 @@ impl Backups {
     }
 }
 
+fn trees_that(store: &Store, restore: Restore) -> Vec<&'static str> {
+    store.life_cycles().trees_with(|tree| tree.restore == restore)
+}
+
 /// Whether this release can read a record.
-fn check(store: &Store, header: &Header, change: &RecordChange) -> Result<(), BackupError> {
+fn check(
+    store: &Store,
+    kept_trees: &[&str],
+    header: &Header,
+    change: &RecordChange,
+) -> Result<(), BackupError> {
     let tree = change.tree.as_str();
-    if OWN_TREES.contains(&tree) || NEVER_RESTORED.contains(&tree) {
+    if kept_trees.contains(&tree) {
         return Ok(());
     }
     store.check_record(change).map_err(|error| {
@@ -392,12 +382,16 @@ impl Rewriting {
         backup: Opened,
         secrets: &SecretsRestore,
         available: &HashSet<BlobId>,
+        filter: &mut RestoreFilter,
     ) -> Result<(), BackupError> {
         let mut reader = BackupReader::begin(backup)?;
         while let Some(part) = reader.next()? {
             let Part::Records(chunk) = part else { continue };
             for change in records_of_chunk(&chunk).map_err(BackupError::Invalid)? {
                 let Some(change) = secrets.restored(change).map_err(BackupError::Invalid)? else {
+                    continue;
+                };
+                let Some(change) = filter.restored(change).map_err(BackupError::Invalid)? else {
                     continue;
                 };
                 let change = self.with_files(change, available).map_err(BackupError::Invalid)?;

@@ -3,6 +3,7 @@
 use std::io;
 
 use troupe_assistant::documents::DocumentError;
+use troupe_cluster::ServiceError;
 use troupe_cluster::log::{ImageError, LogError};
 use troupe_identity::access::AccessError;
 use troupe_placement::PlacementError;
@@ -13,6 +14,8 @@ use troupe_store::{StoreError, WriteError};
 
 #[derive(Debug, thiserror::Error)]
 pub enum BackupError {
+    #[error("cannot keep what was withdrawn since the backup ({0}); repeat the restore")]
+    Withdrawals(#[from] ServiceError),
     /// The file is damaged, or no backup.
     #[error("cannot use the backup, because {0}")]
     Invalid(String),
@@ -103,6 +106,7 @@ impl From<ImageError> for BackupError {
 impl Coded for BackupError {
     fn code(&self) -> Code {
         match self {
+            Self::Withdrawals(error) => error.code,
             Self::Invalid(_) | Self::TooNew { .. } | Self::NodesTooOld { .. } => Code::BackupInvalid,
             Self::KeyWrong | Self::KeyNeeded => Code::InvalidField,
             Self::Io(_) => Code::StoreUnavailable,

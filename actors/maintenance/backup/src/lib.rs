@@ -9,6 +9,7 @@
 //! - `file`: the format; `contents`: reading all of a backup, and saying what is in it; needs no node
 //! - `encryption`: what surrounds a backup that has a passphrase
 //! - `write`, `restore`: the two directions; `schedule`: regular backups in a folder
+//! - `withdrawals`: what a restore must not undo
 //! - `actor`: what outlives a request
 //! - `error`: what can go wrong
 //!
@@ -21,13 +22,17 @@ mod error;
 mod file;
 mod restore;
 mod schedule;
+mod withdrawals;
 mod write;
+
+use std::sync::Arc;
 
 use troupe_assistant::documents::DocumentsHandle;
 use troupe_cluster::log::LogHandle;
 use troupe_identity::access::AccessHandle;
 use troupe_placement::PlacementHandle;
 use troupe_policy::audit::AuditHandle;
+use troupe_removal::Removals;
 use troupe_secrets::vault::VaultHandle;
 use troupe_store::Store;
 
@@ -58,6 +63,8 @@ pub struct Backups {
     pub vault: VaultHandle,
     pub access: AccessHandle,
     pub audit_log: AuditHandle,
+    /// Erases again whom a restore has brought back.
+    pub removals: Arc<Removals>,
 }
 
 /// Runs blocking work outside the async threads.

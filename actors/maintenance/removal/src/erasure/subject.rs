@@ -3,20 +3,26 @@
 
 use std::collections::{BTreeSet, HashSet};
 
-use troupe_edge::{ApiError, ApiResult};
+use troupe_policy::data_owner::{ServiceError, failed};
 use troupe_policy::erasure::{self, Erasure, Sighting};
 use troupe_protocol::access::{User, UserId};
 use troupe_protocol::error::Code;
 use troupe_protocol::time::Timestamp;
 
-use crate::state::ApiState;
+use crate::Removals;
 
-/// The erasure for a name or ID, and the user if it still exists.
-pub(super) async fn find(state: &ApiState, given: &str) -> ApiResult<(Erasure, Option<User>)> {
-    let mut past = state.audit_log.past_users().await?;
-    let present = state.access.users();
+/// Whom an erasure is about.
+pub struct Subject {
+    pub erasure: Erasure,
+    /// `None` if the user has been removed.
+    pub user: Option<User>,
+}
+
+pub(super) async fn find(removals: &Removals, given: &str) -> Result<Subject, ServiceError> {
+    let mut past = removals.audit_log.past_users().await.map_err(failed)?;
+    let present = removals.access.users();
     let mut known = present.clone();
-    let set_aside = state.registry.set_aside().all()?;
+    let set_aside = removals.registry.set_aside().all().map_err(failed)?;
     known.extend(set_aside.into_iter().filter_map(|summary| summary.user));
     let created: HashSet<UserId> = past.created.iter().copied().collect();
     for user in &known {
@@ -30,8 +36,8 @@ pub(super) async fn find(state: &ApiState, given: &str) -> ApiResult<(Erasure, O
         }
     }
     let mut unfinished = Vec::new();
-    for record in erasure::open_trees(&state.store).scan_prefix("") {
-        let (_, erasure) = record?;
+    for record in erasure::open_trees(&removals.store).scan_prefix("") {
+        let (_, erasure) = record.map_err(failed)?;
         for held in &erasure.names {
             past.sightings
                 .push(sighting(held.since, erasure.user, &held.name));
@@ -47,7 +53,7 @@ pub(super) async fn find(state: &ApiState, given: &str) -> ApiResult<(Erasure, O
     let mut erasure = Erasure::of(id);
     if let Some(user) = &user {
         erasure.linked.extend(user.linked());
-        let keys = state.access.list().into_iter();
+        let keys = removals.access.list().into_iter();
         let own = keys.filter(|key| key.user.as_ref() == Some(&user.name));
         erasure.keys.extend(own.map(|key| key.id));
     } else {
@@ -67,7 +73,7 @@ pub(super) async fn find(state: &ApiState, given: &str) -> ApiResult<(Erasure, O
     }
     past.sightings.retain(|seen| seen.name != erasure.pseudonym());
     erasure.learn_names(&past.sightings);
-    Ok((erasure, user))
+    Ok(Subject { erasure, user })
 }
 
 fn sighting(at: Timestamp, user: UserId, name: &str) -> Sighting {
@@ -87,7 +93,7 @@ fn choose(
     present: &[User],
     sightings: &[Sighting],
     linked: &[(UserId, UserId)],
-) -> ApiResult<UserId> {
+) -> Result<UserId, ServiceError> {
     let given_id = given.parse::<UserId>().ok();
     let mut found = BTreeSet::new();
     for user in present {
@@ -112,14 +118,14 @@ fn choose(
     }
     match found.first() {
         Some(id) if found.len() == 1 => Ok(*id),
-        Some(_) => Err(ApiError::new(
+        Some(_) => Err(ServiceError::new(
             Code::InvalidField,
             format!(
                 "several users have had the name `{given}`; give one of their IDs: {}",
                 described.join(", ")
             ),
         )),
-        None => Err(ApiError::new(
+        None => Err(ServiceError::new(
             Code::UserNotFound,
             format!(
                 "no user has the name or ID `{given}`, and the audit log has no such removed user; a finished erasure leaves no name"

@@ -6,15 +6,12 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use parking_lot::Mutex;
-use troupe_assistant::conversation::{ConversationsHandle, record::ConversationKind};
-use troupe_assistant::documents::DocumentsHandle;
 use troupe_blobs::BlobService;
 use troupe_cluster::{ClusterHandle, ServiceError, log::LogHandle};
-use troupe_monitoring::history::HistoryHandle;
-use troupe_placement::PlacementHandle;
-use troupe_policy::{call_records::CallRecordsHandle, erasure, kept::KeptHandle};
+use troupe_policy::data_owner::{DataOwner, DataOwners, failed, in_background};
+use troupe_policy::erasure;
 use troupe_protocol::cluster::NodeCompaction;
-use troupe_protocol::error::{Code, Coded};
+use troupe_protocol::error::Code;
 use troupe_protocol::time::Timestamp;
 use troupe_runtime::Deadline;
 use troupe_store::{Store, StoreError, files};
@@ -35,12 +32,7 @@ pub struct CompactionParts {
     pub blobs: BlobService,
     pub cluster: ClusterHandle,
     pub log: LogHandle,
-    pub conversations: ConversationsHandle,
-    pub documents: DocumentsHandle,
-    pub kept: KeptHandle,
-    pub call_records: Option<CallRecordsHandle>,
-    pub history: HistoryHandle,
-    pub placement: PlacementHandle,
+    pub owners: DataOwners,
     /// The time within which deleted data leaves the disk.
     pub erase_within: Duration,
 }
@@ -107,11 +99,17 @@ impl Compactor {
     async fn erase(self: &Arc<Self>, began_at: Timestamp) -> Result<NodeCompaction, ServiceError> {
         // One file that stays is no reason to keep all other deleted data.
         let swept = self.sweep().await;
-        let removed = self.await_unneeded_files().await;
+        let mut remaining = Vec::new();
+        let mut owners_compacted = Ok(());
+        for owner in self.owners.iter() {
+            match compact_files(owner.as_ref()).await {
+                Ok(notes) => remaining.extend(notes),
+                Err(error) => owners_compacted = Err(error),
+            }
+        }
+        // After the owners, because the removal of their files frees blobs.
+        let removed = await_removal(|| self.unneeded_blobs()).await;
         let unstaged = self.store.remove_abandoned_pieces().await.map_err(failed);
-        let vacuumed = self.history.vacuum().await.map_err(failed);
-        // Before the rewrite, which keeps whatever is there now.
-        let remaining = self.remaining().await;
         // The log first, because its entries are in the database.
         self.check_space().await?;
         self.log
@@ -119,9 +117,11 @@ impl Compactor {
             .await
             .map_err(failed)?;
         let compacted = self.store.compact().await.map_err(failed)?;
-        let remaining = swept.and(removed).and(unstaged).and(vacuumed).and(remaining)?;
+        swept.and(owners_compacted).and(removed).and(unstaged)?;
         let store = self.store.clone();
-        in_background(move || write_time(&store, began_at)).await?;
+        in_background(move || write_time(&store, began_at))
+            .await?
+            .map_err(failed)?;
         Ok(NodeCompaction {
             node_name: self.cluster.name_of(self.cluster.node_id()),
             bytes_before: compacted.bytes_before,
@@ -131,32 +131,13 @@ impl Compactor {
         })
     }
 
-    /// The deleted data that cannot be removed safely yet, in words.
-    async fn remaining(&self) -> Result<Vec<String>, ServiceError> {
-        let mut remaining = Vec::new();
-        let kept = self.kept.clone();
-        if let Some(time) = in_background(move || Ok(kept.expired_remain_for())).await? {
-            remaining.push(format!(
-                "the records of expired results remain until a compaction after {}",
-                now().plus(time)
-            ));
-        }
-        Ok(remaining)
-    }
-
     /// Runs the sweeps that otherwise wait for their timers.
     pub async fn sweep(&self) -> Result<(), ServiceError> {
-        let erased = self.await_erasures().await;
-        let deadline = Deadline::within(SWEPT_WITHIN);
-        for kind in ConversationKind::ALL {
-            while self.conversations.sweep(kind, now()).await && !deadline.is_over() {}
+        let mut swept = self.await_erasures().await;
+        for owner in self.owners.iter() {
+            swept = swept.and(owner.sweep().await);
         }
-        self.documents.remove_expired(now()).await;
-        self.kept.sweep().await.map_err(failed)?;
-        if let Some(records) = &self.call_records {
-            records.sweep().await.map_err(failed)?;
-        }
-        self.placement.sweep().await.map_err(failed).and(erased)
+        swept
     }
 
     /// Each node erases a user's local data by itself.
@@ -170,19 +151,6 @@ impl Compactor {
             tokio::time::sleep(SWEPT_LOOK_EVERY).await;
         }
         Ok(())
-    }
-
-    /// Only their owners can remove these files safely, and do so as soon as they may. The copies of homes come first, because their
-    /// removal frees blobs.
-    async fn await_unneeded_files(&self) -> Result<(), ServiceError> {
-        let copies = await_removal(|| self.outdated_copies()).await;
-        let blobs = await_removal(|| self.unneeded_blobs()).await;
-        copies.and(blobs)
-    }
-
-    async fn outdated_copies(&self) -> Result<BTreeSet<PathBuf>, ServiceError> {
-        let placement = self.placement.clone();
-        in_background(move || Ok(BTreeSet::from_iter(placement.outdated_copies()))).await
     }
 
     /// Removes the blobs that nobody needs, and returns those of them that must stay for now.
@@ -204,6 +172,15 @@ impl Compactor {
         }
         Ok(())
     }
+}
+
+/// Returns the notes on what remains.
+async fn compact_files(owner: &dyn DataOwner) -> Result<Vec<String>, ServiceError> {
+    let remains = owner.compact().await?;
+    if !remains.files.is_empty() {
+        await_removal(|| async { Ok(owner.compact().await?.files) }).await?;
+    }
+    Ok(remains.notes)
 }
 
 /// Waits until the files that are unneeded now are gone, or needed again.
@@ -243,15 +220,4 @@ fn read_time(store: &Store) -> Option<Timestamp> {
 
 fn write_time(store: &Store, time: Timestamp) -> Result<(), StoreError> {
     files::write_private(&store.folder().join(FILE), time.to_string().as_bytes())
-}
-
-fn failed(error: impl Coded) -> ServiceError {
-    ServiceError::from(&error)
-}
-
-async fn in_background<T: Send + 'static>(
-    work: impl FnOnce() -> Result<T, StoreError> + Send + 'static,
-) -> Result<T, ServiceError> {
-    let done = tokio::task::spawn_blocking(work).await;
-    done.map_err(|_| ServiceError::stopping())?.map_err(failed)
 }

@@ -1,0 +1,145 @@
+//! The keys and users of a backup, without what was withdrawn since. They are changed before they are written, so that no withdrawn
+//! credential works during a restore.
+
+use std::collections::{BTreeSet, HashSet};
+
+use troupe_policy::audit::Withdrawals;
+use troupe_protocol::access::{Principal, User, UserId};
+use troupe_protocol::api::KeptWithdrawals;
+use troupe_store::{RecordBatch, RecordChange};
+
+use super::directory::USERS_TREE;
+use super::state::{AccessState, KeyRecord};
+use super::storage::{AccessTrees, KEYS_TREE};
+use super::{AccessError, AccessHandle};
+
+pub struct RestoreFilter {
+    trees: AccessTrees,
+    present: AccessState,
+    withdrawals: Withdrawals,
+    /// Whether only erasures stay.
+    undoes_withdrawals: bool,
+    /// The users after the restore, and those that are linked to them.
+    staying: HashSet<UserId>,
+    kept: KeptWithdrawals,
+}
+
+impl AccessHandle {
+    /// # Errors
+    /// When the store cannot read.
+    pub fn restore_filter(
+        &self,
+        mut withdrawals: Withdrawals,
+        by: &Principal,
+        undoes_withdrawals: bool,
+    ) -> Result<RestoreFilter, AccessError> {
+        // The caller's account may have returned after its erasure.
+        withdrawals.erased.retain(|user| by.user != Some(*user));
+        Ok(RestoreFilter {
+            trees: self.kept.clone(),
+            present: self.kept.read()?,
+            undoes_withdrawals,
+            staying: by.user.into_iter().collect(),
+            kept: KeptWithdrawals {
+                are_complete: withdrawals.are_complete,
+                ..KeptWithdrawals::default()
+            },
+            withdrawals,
+        })
+    }
+}
+
+impl RestoreFilter {
+    /// A record of the backup as it is to be written, if at all.
+    ///
+    /// # Errors
+    /// Why the record cannot be read.
+    pub fn restored(&mut self, change: RecordChange) -> Result<Option<RecordChange>, String> {
+        match change.tree.as_str() {
+            USERS_TREE => self.user(change).map(Some),
+            _ if self.undoes_withdrawals => Ok(Some(change)),
+            KEYS_TREE => self.key(change),
+            _ => self.trees.directory.provisioned.restored(change).map(Some),
+        }
+    }
+
+    fn key(&mut self, change: RecordChange) -> Result<Option<RecordChange>, String> {
+        let Some(mut key) = change.value::<KeyRecord>()? else {
+            return Ok(Some(change));
+        };
+        match self.present.key(key.id) {
+            Some(present) if present.hash != key.hash => {
+                key.hash = present.hash;
+                key.hint.clone_from(&present.hint);
+                key.old_secret.clone_from(&present.old_secret);
+                self.kept.rotated_keys.push(key.name.clone());
+                change.with_value(&key).map(Some)
+            }
+            None if self.withdrawals.include_key(key.id, &key.name, key.created_at) => {
+                self.kept.revoked_keys.push(key.name);
+                Ok(None)
+            }
+            _ => Ok(Some(change)),
+        }
+    }
+
+    fn user(&mut self, change: RecordChange) -> Result<RecordChange, String> {
+        let Some(mut user) = change.value::<User>()? else {
+            return Ok(change);
+        };
+        self.staying.insert(user.id);
+        self.staying.extend(user.linked());
+        if !self.withdrawals.erased.contains(&user.id) {
+            if user.is_deactivated || self.undoes_withdrawals || !self.is_deactivated(user.id) {
+                return Ok(change);
+            }
+            self.kept.deactivated_users.push(user.name.clone());
+        }
+        user.is_deactivated = true;
+        change.with_value(&user)
+    }
+
+    fn is_deactivated(&self, user: UserId) -> bool {
+        match self.present.directory().user(user) {
+            Some(present) => present.is_deactivated,
+            None => {
+                self.withdrawals.removed_deactivated.contains(&user)
+                    || self.trees.directory.is_barred(user).unwrap_or(true)
+            }
+        }
+    }
+
+    /// For the users whom the backup lacks: ends their sessions, and bars the accounts of the deactivated ones. Returns the records
+    /// that the restore must leave, by tree and key.
+    ///
+    /// # Errors
+    /// When the store fails.
+    pub async fn prepare_removals(&self) -> Result<HashSet<(String, String)>, AccessError> {
+        let mut batch = RecordBatch::default();
+        let users = self.present.directory().users.values();
+        for user in users.filter(|user| !self.staying.contains(&user.id)) {
+            let (_, sessions, _) = self.present.belongings(user.id);
+            for hash in sessions {
+                self.trees.remove_session(&mut batch, hash);
+            }
+            if user.is_deactivated && !self.undoes_withdrawals {
+                self.trees.directory.bar_accounts(&mut batch, user)?;
+            }
+        }
+        self.trees.write(batch).await?;
+        let mut barred = self.trees.directory.barred_records()?;
+        if self.undoes_withdrawals {
+            barred.retain(|(_, account)| {
+                account
+                    .parse()
+                    .is_ok_and(|user| self.withdrawals.erased.contains(&user))
+            });
+        }
+        Ok(barred.into_iter().collect())
+    }
+
+    /// What has stayed withdrawn, and the users who must be erased again.
+    pub fn finish(self) -> (KeptWithdrawals, BTreeSet<UserId>) {
+        (self.kept, self.withdrawals.erased)
+    }
+}

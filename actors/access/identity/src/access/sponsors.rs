@@ -1,0 +1,50 @@
+//! Keys for programs that depend on the person who made them, and how another administrator takes one over.
+
+use troupe_protocol::access::{KeyId, KeyInfo, Principal, UserId};
+use ulid::Ulid;
+
+use super::state::KeyRecord;
+use super::{Access, AccessError, AccessHandle, AccessMessage};
+
+impl KeyRecord {
+    /// The key with a sponsor who is no user. It works again only after a takeover, not when its creator returns.
+    pub(super) fn orphaned(&self) -> Self {
+        Self {
+            sponsor: Some(UserId::from_ulid(Ulid::nil())),
+            ..self.clone()
+        }
+    }
+}
+
+impl Access {
+    pub(super) async fn take_over_key(&mut self, id: KeyId, by: &Principal) -> Result<KeyInfo, AccessError> {
+        self.change(|access, batch| {
+            let mut key = access
+                .kept
+                .read_key(batch, id)?
+                .ok_or(AccessError::NotFound { id })?;
+            if key.sponsor.is_none() {
+                return Err(AccessError::Rule(format!(
+                    "the key `{}` does not depend on its creator, so it cannot be taken over",
+                    key.name
+                )));
+            }
+            key.sponsor = access.state.sponsor_of(&key, by);
+            access.kept.replace_key(batch, &key)?;
+            Ok(key.info(None))
+        })
+        .await
+    }
+}
+
+impl AccessHandle {
+    /// Treats a key as if this administrator had created it.
+    ///
+    /// # Errors
+    /// When there is no such key, it has no sponsor, or the store fails.
+    pub async fn take_over_key(&self, id: KeyId, by: &Principal) -> Result<KeyInfo, AccessError> {
+        let by = by.clone();
+        self.change(|reply| AccessMessage::TakeOverKey { id, by, reply })
+            .await
+    }
+}

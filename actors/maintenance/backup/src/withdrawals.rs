@@ -1,0 +1,62 @@
+//! A restore keeps the erasures, revocations and deactivations that followed its backup.
+//!
+//! The backup does not say which of its records and files are one person's. So an erased user returns deactivated, and is erased again.
+
+use troupe_cluster::log::BackupHeader;
+use troupe_identity::access::RestoreFilter;
+use troupe_policy::audit::{Act, BY_RESTORE, NewAuditEvent};
+use troupe_policy::data_owner::failed;
+use troupe_policy::erasure::Erasure;
+use troupe_protocol::access::Principal;
+use troupe_protocol::api::KeptWithdrawals;
+use troupe_protocol::error::Code;
+use troupe_removal::Subject;
+use troupe_runtime::{Deadline, acting};
+use troupe_store::replicated::WRITE_WITHIN;
+
+use crate::{BackupError, Backups};
+
+impl Backups {
+    pub(crate) async fn restore_filter(
+        &self,
+        origin: &BackupHeader,
+        by: &Principal,
+        undoes_withdrawals: bool,
+    ) -> Result<RestoreFilter, BackupError> {
+        self.log.linearize(Deadline::within(WRITE_WITHIN)).await?;
+        let mut withdrawals = self
+            .audit_log
+            .withdrawals_since(origin.made_at)
+            .await
+            .map_err(failed)?;
+        withdrawals.are_complete &= origin.authority == self.authority;
+        Ok(self.access.restore_filter(withdrawals, by, undoes_withdrawals)?)
+    }
+
+    pub(crate) async fn erase_again(
+        &self,
+        filter: RestoreFilter,
+        by: &Principal,
+    ) -> Result<KeptWithdrawals, BackupError> {
+        let erasing = async {
+            Act::begin(NewAuditEvent::new(by, "cluster.restore", "").detail(BY_RESTORE));
+            let (mut kept, erased) = filter.finish();
+            for user in erased {
+                let subject = match self.removals.subject(&user.to_string()).await {
+                    Err(error) if error.code == Code::UserNotFound => Subject {
+                        erasure: Erasure::of(user),
+                        user: None,
+                    },
+                    found => found?,
+                };
+                let erased = self.removals.erase(subject).await?;
+                kept.erased_users.push(erased.pseudonym);
+                kept.unfinished_nodes.extend(erased.unfinished_nodes);
+            }
+            kept.unfinished_nodes.sort();
+            kept.unfinished_nodes.dedup();
+            Ok(kept)
+        };
+        acting::within(None, erasing).await
+    }
+}

@@ -1,0 +1,267 @@
+//! Random changes by command, file and SCIM, with restores between them. After each, every credential gets what `access explain`
+//! says, and no withdrawal is undone.
+
+use std::collections::BTreeSet;
+
+use fastrand::Rng;
+use serde_json::{Value, json};
+use troupe_tests::Node;
+
+use super::office::{Credential, Office, Person};
+use super::{add_key, run};
+use crate::grants::may_call;
+
+const CONDITIONS: [&str; 2] = ["caller.role=='operator'", "caller.claims.department=='legal'"];
+
+struct World {
+    office: Office,
+    random: Rng,
+    people: Vec<Person>,
+    /// Revoked credentials, and those of erased people.
+    withdrawn: Vec<Credential>,
+    backup: String,
+    allowed_calls: u32,
+    denied_calls: u32,
+    restores: u32,
+}
+
+impl World {
+    fn node(&self) -> &Node {
+        &self.office.company.node
+    }
+
+    fn pick<'a>(&mut self, choices: &[&'a str]) -> &'a str {
+        self.random.choice(choices).unwrap()
+    }
+
+    async fn run(&self, command: &str) {
+        println!("{command}");
+        run(self.node(), command).await;
+    }
+
+    async fn apply(&self, setup: &str) {
+        let file = self.node().scratch().join("setup.toml");
+        std::fs::write(&file, setup).unwrap();
+        println!("{setup}");
+        self.run(&format!("apply {}", file.display())).await;
+    }
+
+    async fn change_rule(&mut self, person: &str) {
+        let user = format!("user:{person}");
+        let effect = self.pick(&["allow", "allow", "deny"]);
+        let caller = self.pick(&[
+            &user,
+            "group:sales",
+            "role:operator",
+            "role:user",
+            "client:app.example.org",
+        ]);
+        match self.random.u8(0..3) {
+            0 => {
+                self.run(&format!("access {effect} {caller} shop --name typed"))
+                    .await
+            }
+            1 => {
+                let condition = self.pick(&CONDITIONS);
+                self.run(&format!(
+                    "access {effect} everyone shop --if {condition} --name typed"
+                ))
+                .await;
+            }
+            _ => {
+                self.apply(&format!(
+                    "[rules.written]\neffect = '{effect}'\ncallers = ['{caller}']\nservers = ['shop']"
+                ))
+                .await
+            }
+        }
+    }
+
+    async fn step(&mut self, number: u32) {
+        let index = self.random.usize(..self.people.len());
+        let name = self.people[index].name.clone();
+        let role = self.pick(&["user", "operator"]);
+        let is_active = self.random.u8(0..3) > 0;
+        match self.random.u8(0..16) {
+            0 => self.run(&format!("user role {name} {role}")).await,
+            1 => {
+                self.run(&format!(
+                    "user {} {name}",
+                    if is_active { "activate" } else { "deactivate" }
+                ))
+                .await
+            }
+            2 => {
+                let groups = self.pick(&["[]", "['sales']"]);
+                let account = format!("account = {{ subject = '{name}' }}");
+                self.apply(&format!(
+                    "[users.{name}]\n{account}\nrole = '{role}'\ngroups = {groups}\nis_deactivated = {}",
+                    !is_active
+                ))
+                .await;
+            }
+            3 => {
+                println!("SCIM: {name} is active: {is_active}");
+                self.office
+                    .scim
+                    .set_active(&format!("/Users/{}", self.people[index].scim_id), is_active)
+                    .await;
+            }
+            4 | 5 => {
+                let operation = self.pick(&["add", "remove"]);
+                println!("SCIM: {operation} {name}");
+                self.office
+                    .change_membership(&self.people[index], operation)
+                    .await;
+            }
+            6 if !self.deactivated().await.contains(&name) => {
+                let key = format!("key-{number}");
+                let api = add_key(self.node(), &key, &name).await;
+                self.people[index].credentials.push(Credential { name: key, api });
+            }
+            7 if self.people[index].credentials.len() > 1 => {
+                let credentials = &mut self.people[index].credentials;
+                let revoked = credentials.remove(self.random.usize(1..credentials.len()));
+                self.run(&format!("key revoke {}", revoked.name)).await;
+                self.withdrawn.push(revoked);
+            }
+            8 if self.people.len() > 3 => {
+                // The account of an active user could sign in again.
+                self.run(&format!("user deactivate {name}")).await;
+                self.run(&format!("user erase {name} --yes")).await;
+                self.withdrawn.extend(self.people.remove(index).credentials);
+            }
+            9 => self.run(&format!("backup {}", self.backup)).await,
+            10 | 11 => self.restore().await,
+            _ => self.change_rule(&name).await,
+        }
+    }
+
+    async fn names(&self, path: &str, is_meant: fn(&Value) -> bool) -> BTreeSet<String> {
+        let page = self.node().api.get(path).await.ok();
+        let items = page["items"]
+            .as_array()
+            .unwrap()
+            .iter()
+            .filter(|item| is_meant(item));
+        items
+            .map(|item| item["name"].as_str().unwrap().to_owned())
+            .collect()
+    }
+
+    async fn deactivated(&self) -> BTreeSet<String> {
+        self.names("/api/v1/users", |user| user["is_deactivated"] == true)
+            .await
+    }
+
+    async fn restore(&mut self) {
+        let before = self.deactivated().await;
+        self.run(&format!("restore {} --replace-everything", self.backup))
+            .await;
+        self.restores += 1;
+        assert!(self.deactivated().await.is_superset(&before), "{before:?}");
+        let people = self.people.iter().map(|person| person.name.clone()).collect();
+        assert_eq!(self.names("/api/v1/users", |_| true).await, people);
+        // Keys that are newer than the backup are gone.
+        let keys = self.names("/api/v1/keys", |_| true).await;
+        for person in &mut self.people {
+            self.withdrawn.extend(
+                person
+                    .credentials
+                    .extract_if(1.., |credential| !keys.contains(&credential.name)),
+            );
+        }
+    }
+
+    async fn explain(&self, caller: &str) -> Value {
+        let question =
+            json!({ "caller": caller, "server": "shop", "tool": "echo", "arguments": { "text": "hello" } });
+        self.node()
+            .api
+            .post("/api/v1/access/explain", &question)
+            .await
+            .ok()
+    }
+
+    async fn check(&mut self) {
+        for Credential { name, api } in &self.withdrawn {
+            assert!(!may_call(api).await, "{name} works again");
+        }
+        for person in &self.people {
+            let usual = self.explain(&format!("user:{}", person.name)).await;
+            for (index, Credential { name, api }) in person.credentials.iter().enumerate() {
+                let is_allowed = may_call(api).await;
+                let mut differing = usual["differing"].as_array().into_iter().flatten();
+                let explained = differing.find(|other| other["name"] == *name).unwrap_or(&usual);
+                assert_eq!(explained["allowed"], is_allowed, "{name}: {usual}");
+                if index > 0 {
+                    let of_key = self.explain(&format!("key:{name}")).await;
+                    assert_eq!(of_key["allowed"], is_allowed, "{name}: {of_key}");
+                }
+                self.allowed_calls += u32::from(is_allowed);
+                self.denied_calls += u32::from(!is_allowed);
+            }
+        }
+    }
+}
+
+async fn change_at_random(seed: u64, steps: u32) {
+    let Some(office) = Office::start().await else {
+        return;
+    };
+    let mut people = Vec::new();
+    for (name, role, department) in [
+        ("ada", "Operators", "legal"),
+        ("bob", "Staff", "legal"),
+        ("cyd", "Operators", "sales"),
+        ("dan", "Staff", "sales"),
+        ("eve", "Admins", "sales"),
+    ] {
+        let person = office.hire(name, role, department).await;
+        office.change_membership(&person, "add").await;
+        people.push(person);
+    }
+    let mut world = World {
+        backup: office
+            .company
+            .node
+            .scratch()
+            .join("cluster.backup")
+            .display()
+            .to_string(),
+        office,
+        random: Rng::with_seed(seed),
+        people,
+        withdrawn: Vec::new(),
+        allowed_calls: 0,
+        denied_calls: 0,
+        restores: 0,
+    };
+    world.run(&format!("backup {}", world.backup)).await;
+    for number in 0..steps {
+        world.step(number).await;
+        world.check().await;
+    }
+    println!(
+        "seed {seed}: {} calls allowed, {} denied, {} restores",
+        world.allowed_calls, world.denied_calls, world.restores
+    );
+    assert!(
+        world.allowed_calls > 0
+            && world.denied_calls > 0
+            && world.restores > 0
+            && !world.withdrawn.is_empty()
+    );
+}
+
+#[tokio::test]
+async fn every_credential_gets_what_is_explained() {
+    change_at_random(1, 50).await;
+}
+
+#[tokio::test]
+async fn every_credential_gets_what_is_explained_with_more_seeds() {
+    for seed in 2..7 {
+        change_at_random(seed, 100).await;
+    }
+}
