@@ -93,6 +93,26 @@ test("the consent page shows a name as text, issues no code without a click, and
   for (const node of team.nodes) assert.deepEqual(await grantsAt(node), []);
 });
 
+test("the consent page says what a client reaches, and limits it", async () => {
+  const page = await invitedPage();
+  await page.goto(await authorizationUrl("Notes"));
+  await page.getByText("crm, troupe, and those that you get later").waitFor();
+  await page.getByText("Yours and those shared with you").waitFor();
+  await page.getByRole("button", { name: "Allow" }).click({ trial: true });
+  await page.getByLabel("Choose servers").check();
+  assert.ok(await page.getByRole("button", { name: "Allow" }).isDisabled());
+  await page.getByLabel("crm").check();
+  await page.getByLabel("Read only").check();
+  assert.equal(await page.getByText("Yours and those shared with you").count(), 0);
+  await assertAccessibleOnAllScreens(page, "consent-choice");
+  await decide(page, "Allow");
+
+  await assertEventually(async () => assert.equal((await grantsAt(team.nodes[0])).length, 1));
+  const [grant] = await grantsAt(team.nodes[0]);
+  assert.deepEqual(grant.scope, { servers: ["crm"], read_only: true });
+  await team.nodes[0].cli("key", "revoke", grant.id);
+});
+
 test("the consent page shows nothing in a frame of another origin", async () => {
   const page = await invitedPage();
   const url = await authorizationUrl("Notes");

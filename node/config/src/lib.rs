@@ -212,7 +212,8 @@ pub struct EdgeConfig {
     pub public_url: HttpUrl,
     /// Whether callers without a key get the role user on `/mcp…` and `/v0.1…`. Loopback only.
     pub open: bool,
-    /// Whether callers without a key may read the registry (`GET /v0.1/…`), from every web origin.
+    /// Whether callers without a key may read the registry (`GET /v0.1/…`), from every web origin. VS Code and GitHub Copilot need
+    /// this: enter the cluster's address as the MCP registry URL in your Copilot policies. The servers do not become public.
     pub registry_public: bool,
     /// Whether users may create API keys for themselves.
     pub user_keys: bool,

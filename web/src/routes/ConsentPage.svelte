@@ -12,12 +12,16 @@
 
   /** Longer than a double click, whose second half another site could direct at "Allow". */
   const ATTENTION_MS = 800;
+  const BUILTIN_SERVER = "troupe";
 
   const query = new URLSearchParams(router.querystring ?? "").get("query") ?? "";
   const consent = new Resource<Consent>();
   let isInFront = $state(false);
   let isSeen = $state(false);
   let busy = $state(false);
+  let isReadOnly = $state(false);
+  let isChoosing = $state(false);
+  let chosen = $state<string[]>([]);
   let error = $state.raw<Error | null>(null);
   let answered = $state.raw<{ isApproved: boolean; staysOpen: boolean } | null>(null);
 
@@ -52,7 +56,8 @@
     busy = true;
     error = null;
     try {
-      const { redirect_url } = await post<ConsentAnswer>("/consent", { query, is_approved: isApproved });
+      const request = { query, is_approved: isApproved, read_only: isReadOnly, servers: isChoosing ? chosen : [] };
+      const { redirect_url } = await post<ConsentAnswer>("/consent", request);
       // A private scheme opens a program, and the browser keeps this page.
       answered = { isApproved, staysOpen: !/^https?:/.test(redirect_url) };
       location.replace(redirect_url);
@@ -81,7 +86,9 @@
       {:else if !consent.data}
         <Loading label="Checking the request" />
       {:else}
-        {@const { site, redirect_site, is_local, address, refusal, return_url } = consent.data}
+        {@const { site, redirect_site, is_local, address, servers, refusal, return_url } = consent.data}
+        {@const reached = isChoosing ? chosen : servers}
+        {@const isForAllServers = !/\/mcp\/(servers|virtual)\/[^/]+$/.test(address)}
         <dl class="grid grid-cols-[max-content_1fr] gap-x-4 gap-y-2">
           <dt class="text-muted">Client's site</dt>
           <dd class="font-semibold">{site}</dd>
@@ -91,12 +98,32 @@
           <dd><bdi>{session.me?.user ?? session.me?.name}</bdi></dd>
           <dt class="text-muted">Address</dt>
           <dd>{address}</dd>
+          {#if !refusal}
+            <dt class="text-muted">Servers</dt>
+            <dd>{reached.join(", ") || "None"}{isForAllServers && !isChoosing ? ", and those that you get later" : ""}</dd>
+            <dt class="text-muted">Documents</dt>
+            <dd>{reached.includes(BUILTIN_SERVER) ? `Yours and those shared with you, through the server ${BUILTIN_SERVER}` : "None"}</dd>
+          {/if}
         </dl>
         {#if refusal}
           <Problem error={new Error(refusal)} what="You cannot connect this client" />
           {#if return_url}<a class="btn w-full" href={return_url} rel="noreferrer">Return to the client</a>{/if}
         {:else}
           <p>The client can call the tools at this address as you, under your access rules and limits. It cannot administer Troupe. You can end the connection under “API keys and clients”.</p>
+          <div class="space-y-2">
+            <label class="flex items-center gap-2"><input type="checkbox" aria-describedby="read-only-hint" bind:checked={isReadOnly} />Read only</label>
+            <p id="read-only-hint" class="hint">Permits only the tools that their servers mark as read-only.</p>
+            {#if isForAllServers && servers.length > 0}
+              <label class="flex items-center gap-2"><input type="checkbox" bind:checked={isChoosing} />Choose servers</label>
+            {/if}
+            {#if isChoosing}
+              <fieldset class="border-line max-h-48 space-y-2 overflow-y-auto rounded-lg border p-3" aria-label="Servers">
+                {#each servers as server (server)}
+                  <label class="flex items-center gap-2"><input type="checkbox" value={server} bind:group={chosen} />{server}</label>
+                {/each}
+              </fieldset>
+            {/if}
+          </div>
           <div class="bg-warn-soft text-warn space-y-2 rounded-lg px-3 py-2">
             <p>The name is the client's own claim. Continue only if you have just started this connection and recognise the site.</p>
             {#if is_local}<p>A program on this computer receives the access. Troupe cannot verify which program it is.</p>{/if}
@@ -104,7 +131,7 @@
           {#if error}<Problem {error} />{/if}
           <div class="flex gap-3">
             <button type="button" class="btn flex-1" disabled={busy} onclick={() => answer(false)}>Deny</button>
-            <button type="button" class="btn btn-primary flex-1" disabled={busy || !isSeen} onclick={() => answer(true)}>Allow</button>
+            <button type="button" class="btn btn-primary flex-1" disabled={busy || !isSeen || (isChoosing && chosen.length === 0)} onclick={() => answer(true)}>Allow</button>
           </div>
         {/if}
       {/if}

@@ -119,6 +119,9 @@ pub enum UserCommand {
         yes: bool,
     },
     /// Save your own chats, documents and user record as a tar archive.
+    ///
+    /// The archive has the files that you added and can still read, and your keys without their secrets. The web UI offers it under
+    /// "My accounts".
     Download {
         /// Path of the new archive.
         file: PathBuf,

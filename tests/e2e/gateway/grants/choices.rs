@@ -101,7 +101,7 @@ async fn a_token_for_one_server_reads_no_long_call_of_another() {
     let key = node.cli(&["key", "add", "laptop", "--user", "ada"]).await.ok();
     let laptop = node.api.with_key(Some(key.trim()));
     let early = call(&laptop, "/mcp", "depot__wait", json!({ "ms": 30_000 })).await;
-    let calls = laptop.get("/api/v1/long-calls").await.ok();
+    let calls = laptop.get("/api/v1/me/calls").await.ok();
     let id = calls["items"][0]["id"]
         .as_str()
         .unwrap_or_else(|| panic!("{early}"));

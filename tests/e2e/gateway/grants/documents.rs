@@ -14,6 +14,7 @@ use tempfile::NamedTempFile;
 use tokio::io::{AsyncBufReadExt, AsyncWriteExt, BufReader};
 use tokio::net::{TcpListener, TcpStream};
 use tokio_rustls::TlsAcceptor;
+use troupe_tests::network::isolated;
 use troupe_tests::node::lasting_address;
 use troupe_tests::{Answer, NodeOptions};
 
@@ -23,6 +24,7 @@ const ASSERTION_TYPE: &str = "urn:ietf:params:oauth:client-assertion-type:jwt-be
 
 /// The client's HTTPS server on the loopback address. It runs until the test ends.
 struct Site {
+    host: &'static str,
     port: u16,
     certificate: NamedTempFile,
     signing_key: KeyPair,
@@ -31,19 +33,20 @@ struct Site {
 
 impl Site {
     async fn start() -> Self {
-        Self::start_with("private_key_jwt").await
+        Self::start_with("localhost", "private_key_jwt").await
     }
 
-    async fn start_with(auth_method: &str) -> Self {
+    async fn start_with(host: &'static str, auth_method: &str) -> Self {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let site = Self {
+            host,
             port: listener.local_addr().unwrap().port(),
             certificate: NamedTempFile::new().unwrap(),
             signing_key: KeyPair::generate().unwrap(),
             connections: Arc::default(),
         };
         let pair = KeyPair::generate().unwrap();
-        let parameters = CertificateParams::new(vec!["localhost".to_owned()]).unwrap();
+        let parameters = CertificateParams::new(vec![host.to_owned()]).unwrap();
         let certificate = parameters.self_signed(&pair).unwrap();
         std::fs::write(site.certificate.path(), certificate.pem()).unwrap();
         let provider = Arc::new(rustls::crypto::ring::default_provider());
@@ -69,7 +72,7 @@ impl Site {
     }
 
     fn client_id(&self) -> String {
-        format!("https://localhost:{}/client.json", self.port)
+        format!("https://{}:{}/client.json", self.host, self.port)
     }
 
     fn document(&self, auth_method: &str) -> Value {
@@ -201,7 +204,7 @@ async fn a_document_at_a_private_address_is_refused_without_a_connection() {
 
 #[tokio::test]
 async fn a_renewal_does_not_ask_the_site_of_the_client() {
-    let site = Site::start_with("none").await;
+    let site = Site::start_with("localhost", "none").await;
     let options = site
         .trusting_node()
         .listen(lasting_address())
@@ -220,4 +223,32 @@ async fn a_renewal_does_not_ask_the_site_of_the_client() {
     let client = Client::with_id(&node, &site.client_id()).await;
     client.assert_works(&client.refresh(&tokens).await.ok()).await;
     assert_eq!(site.connections.load(Ordering::Relaxed), connections);
+}
+
+#[test]
+fn a_proxy_resolves_a_name_that_the_node_cannot() {
+    isolated(
+        "grants::documents::a_proxy_resolves_a_name_that_the_node_cannot",
+        async {
+            let site = Site::start_with("client.test", "none").await;
+            let proxy = TcpListener::bind("127.0.0.1:0").await.unwrap();
+            let options = site
+                .trusting_node()
+                .environment("HTTPS_PROXY", &format!("http://{}", proxy.local_addr().unwrap()));
+            tokio::spawn(async move {
+                let mut node = BufReader::new(proxy.accept().await?.0);
+                let mut head = String::new();
+                while node.read_line(&mut head).await? > "\r\n".len() {}
+                assert!(head.starts_with("CONNECT client.test:"), "{head}");
+                node.write_all(b"HTTP/1.1 200 OK\r\n\r\n").await?;
+                let mut server = TcpStream::connect(("127.0.0.1", site.port)).await?;
+                tokio::io::copy_bidirectional(&mut node, &mut server).await
+            });
+            let (node, _upstream) = shop(options).await;
+            let ada = Browser::of_new_user(&node, "ada", "user").await;
+            let client = Client::with_id(&node, &site.client_id()).await;
+            client.assert_works(&client.connect(&ada).await).await;
+            assert_eq!(grants(&node).await[0]["grant"]["site"], "client.test");
+        },
+    );
 }

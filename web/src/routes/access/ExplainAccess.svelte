@@ -86,6 +86,9 @@
           <p class="text-muted text-xs">Rule <a class="link font-mono underline" href="#/access/rules?show={answer.rule.id}">{answer.rule.id}</a>{answer.rule.note ? `: ${answer.rule.note}` : ""}</p>
         {/if}
         {#each answer.closed_by ?? [] as rule (rule.id)}<div><RuleText {rule} /></div>{/each}
+        {#each answer.differing ?? [] as other, index (index)}
+          <p>But {other.allowed ? "allowed" : "denied"} for <bdi class="font-medium">{other.name}</bdi>: {other.reason}</p>
+        {/each}
       </div>
     {/if}
   </div>

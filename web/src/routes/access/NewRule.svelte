@@ -78,7 +78,7 @@
     </div>
     <p id="{id}-effect-hint" class="hint">{EFFECTS[chosenEffect].hint}</p>
   </fieldset>
-  <ListField label="Callers" bind:values={callers} known={callersOf(known)} required placeholder="Add a caller" hint="Enter “everyone”, user:NAME, group:NAME, key:NAME or role:ROLE." />
+  <ListField label="Callers" bind:values={callers} known={callersOf(known)} required placeholder="Add a caller" hint="Enter “everyone”, user:NAME, group:NAME, key:NAME, role:ROLE or client:SITE." />
   <ListField label="Servers" bind:values={servers} known={session.may("admin") ? ["*", ...new Set([...known.servers, ...knownVirtual])] : session.me?.owns} required placeholder="Add a server" hint="Servers or virtual servers. An asterisk (*) matches any characters." />
   <ListField label="Tools" bind:values={tools} known={knownTools} placeholder={chosenEffect === "ask" ? "all tools" : "all tools, resources and prompts"} />
   {#if chosenEffect === "ask"}
