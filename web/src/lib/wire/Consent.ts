@@ -25,6 +25,10 @@ is_local: boolean,
  */
 address: string, 
 /**
+ * Servers that the client would reach today. The server `troupe` reads the person's documents.
+ */
+servers: Array<string>, 
+/**
  * Why this person cannot approve the request.
  */
 refusal?: string, 

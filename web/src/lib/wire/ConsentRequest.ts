@@ -11,4 +11,12 @@ query: string,
 /**
  * Whether the person approves. Default: false.
  */
-is_approved: boolean, };
+is_approved: boolean, 
+/**
+ * Permit only tools that their servers mark as read-only. Default: false.
+ */
+read_only: boolean, 
+/**
+ * Permit only these servers. Default: all, also later ones.
+ */
+servers: Array<string>, };

@@ -18,8 +18,8 @@ name?: string,
  */
 effect: RuleEffect, 
 /**
- * Callers to which the rule applies: `everyone`, `user:NAME`, `group:NAME`, `key:NAME` or `role:ROLE`. One match
- * is enough.
+ * Callers to which the rule applies: `everyone`, `user:NAME`, `group:NAME`, `key:NAME`, `role:ROLE` or
+ * `client:SITE`. One match is enough.
  */
 callers: Array<string>, 
 /**
