@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
 use crate::id::CorrelationId;
-use crate::upstream::SandboxRefusal;
+use crate::sandbox::SandboxRefusal;
 
 /// The root cause of an error: the last one in the chain, or the error itself if it has no cause.
 pub fn innermost<'a>(error: &'a (dyn Error + 'static)) -> &'a (dyn Error + 'static) {

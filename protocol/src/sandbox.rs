@@ -209,3 +209,29 @@ impl SandboxSupport {
         ]
     }
 }
+
+/// Kind of a permission in a sandbox.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema, strum::Display)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
+#[serde(rename_all = "snake_case")]
+#[strum(serialize_all = "snake_case")]
+pub enum PermissionKind {
+    /// Reading a path.
+    Read,
+    /// Reading and changing a path.
+    Write,
+    /// Connections to a host.
+    Host,
+}
+
+/// A path or host that a server has tried to use, and that its sandbox does not allow.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
+pub struct SandboxRefusal {
+    /// Kind of the missing permission.
+    pub kind: PermissionKind,
+    /// The path, or the host with its port.
+    pub value: String,
+    /// Command that gives the permission.
+    pub remedy: String,
+}

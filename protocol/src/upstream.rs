@@ -10,7 +10,7 @@ use utoipa::ToSchema;
 use crate::access::ClearText;
 use crate::id::{CorrelationId, InvalidId, NodeId};
 use crate::mcp::{Era, ListKind};
-use crate::sandbox::SandboxSupport;
+use crate::sandbox::{SandboxRefusal, SandboxSupport};
 use crate::server_name::ServerName;
 use crate::time::Timestamp;
 
@@ -99,32 +99,6 @@ pub struct LogLine {
     pub level: Option<String>,
     /// Text of the line. Very long lines are shortened.
     pub text: String,
-}
-
-/// Kind of a permission in a sandbox.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema, strum::Display)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
-#[serde(rename_all = "snake_case")]
-#[strum(serialize_all = "snake_case")]
-pub enum PermissionKind {
-    /// Reading a path.
-    Read,
-    /// Reading and changing a path.
-    Write,
-    /// Connections to a host.
-    Host,
-}
-
-/// A path or host that a server has tried to use, and that its sandbox does not allow.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
-pub struct SandboxRefusal {
-    /// Kind of the missing permission.
-    pub kind: PermissionKind,
-    /// The path, or the host with its port.
-    pub value: String,
-    /// Command that gives the permission.
-    pub remedy: String,
 }
 
 /// Name and version of a server, as reported by the server.

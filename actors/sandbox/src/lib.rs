@@ -25,7 +25,7 @@ use std::fmt;
 use std::path::PathBuf;
 use std::sync::Arc;
 
-use troupe_protocol::upstream::PermissionKind;
+use troupe_protocol::sandbox::PermissionKind;
 
 pub use hosts::HostRule;
 #[cfg(target_os = "linux")]

@@ -288,13 +288,14 @@ fn withdrawals_in_words(kept: &KeptWithdrawals) -> String {
     text += &line("these keys keep their new secrets", &kept.rotated_keys);
     text += &line("these users stay deactivated", &kept.deactivated_users);
     if !text.is_empty() {
-        text += "\nto bring them back as they were, run the command again with --undo-withdrawals";
+        text += "\nto bring them back as they were, run the command again with --undo-withdrawals; OAuth clients must connect again";
     }
     text += &line("these users were erased again", &kept.erased_users);
     text += &line(
         "these nodes erase their data of them when they can",
         &kept.unfinished_nodes,
     );
+    text += "\nroles, groups and rules are as in the backup, and removed users are back with their keys; see `troupe audit`";
     if !kept.are_complete {
         text += "\nwarning: this cluster does not know all that happened after the backup. Repeat the revocations, \
                  deactivations and erasures since then";

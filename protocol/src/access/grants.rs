@@ -42,9 +42,9 @@ pub struct ConsentRequest {
     /// Permit only tools that their servers mark as read-only. Default: false.
     #[serde(default)]
     pub read_only: bool,
-    /// Permit only these servers. Default: all, also later ones.
-    #[serde(default)]
-    pub servers: Vec<String>,
+    /// Permit only these servers, at least one. Default: all, also later ones.
+    #[cfg_attr(test, ts(optional))]
+    pub servers: Option<Vec<String>>,
 }
 
 /// Result of a person's decision.

@@ -161,7 +161,7 @@ pub struct ErasedUser {
     /// Collections that other people use, and that the user owned or added documents to. They stay with these documents.
     #[serde(default)]
     pub kept_collections: Vec<String>,
-    /// Access rules that named the user, as they are now. None permits more than before.
+    /// What became of each access rule that named the user. None permits more than before.
     #[serde(default)]
     pub changed_rules: Vec<String>,
     /// Number of accounts at servers.

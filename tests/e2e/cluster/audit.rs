@@ -55,9 +55,14 @@ async fn a_restore_records_what_it_gives_back_and_a_rename_keeps_the_history() {
     node.cli(&["backup", &path("backup")]).await.ok();
     node.cli(&["key", "revoke", "laptop"]).await.ok();
     node.cli(&["user", "deactivate", "ada"]).await.ok();
-    node.cli(&["restore", &path("backup"), "--replace-everything"])
-        .await
-        .ok();
+    node.cli(&[
+        "restore",
+        &path("backup"),
+        "--replace-everything",
+        "--undo-withdrawals",
+    ])
+    .await
+    .ok();
     std::fs::write(path("users.toml"), "[users.grace]\n[former.users]\ngrace = 'ada'").unwrap();
     node.cli(&["apply", &path("users.toml")]).await.ok();
 

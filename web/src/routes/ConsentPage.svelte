@@ -56,7 +56,7 @@
     busy = true;
     error = null;
     try {
-      const request = { query, is_approved: isApproved, read_only: isReadOnly, servers: isChoosing ? chosen : [] };
+      const request = { query, is_approved: isApproved, read_only: isReadOnly, servers: isChoosing ? chosen : undefined };
       const { redirect_url } = await post<ConsentAnswer>("/consent", request);
       // A private scheme opens a program, and the browser keeps this page.
       answered = { isApproved, staysOpen: !/^https?:/.test(redirect_url) };

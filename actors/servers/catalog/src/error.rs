@@ -1,8 +1,8 @@
 //! What can be wrong with a request about catalogues.
 
 use troupe_protocol::error::{Code, Coded};
+use troupe_protocol::sandbox::SandboxRefusal;
 use troupe_protocol::server::ServerName;
-use troupe_protocol::upstream::SandboxRefusal;
 use troupe_registry::RegistryError;
 use troupe_store::{StoreError, WriteError};
 

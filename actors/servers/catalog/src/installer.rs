@@ -9,9 +9,9 @@ use troupe_protocol::access::Principal;
 use troupe_protocol::cluster::ClusterFormat;
 use troupe_protocol::error::Code;
 use troupe_protocol::mcp::ToolDescriptor;
+use troupe_protocol::sandbox::SandboxRefusal;
 use troupe_protocol::server::catalog::{CatalogEntryDetail, CatalogEntryQuery, Install, InstallRequestState};
 use troupe_protocol::server::{Audience, Sandbox, ServerName};
-use troupe_protocol::upstream::SandboxRefusal;
 use troupe_registry::proposal::{Entered, SandboxLimits};
 use troupe_registry::{Installation, RegistryError, check_install_format};
 

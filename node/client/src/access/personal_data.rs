@@ -72,9 +72,7 @@ fn in_words(name: &str, erased: &ErasedUser) -> String {
         STAYS.to_owned(),
     ];
     for rule in &erased.changed_rules {
-        lines.push(format!(
-            "The access rule {rule} no longer names the user, and permits no more than before."
-        ));
+        lines.push(format!("The access rule {rule}."));
     }
     for name in &erased.kept_collections {
         lines.push(format!(

@@ -37,6 +37,16 @@ async fn a_consent_names_the_reachable_servers_and_can_choose_among_them() {
         );
     }
 
+    ada.post(
+        CONSENT,
+        &json!({ "query": query, "is_approved": true, "servers": [] }),
+    )
+    .await
+    .problem(422, "T1002");
+    node.cli(&["access", "deny", "user:ada", "troupe"]).await.ok();
+    let without_documents = ada.post("/api/v1/consent/check", &approval(&query)).await.ok();
+    assert_eq!(without_documents["servers"], json!(["depot", "shop"]));
+
     let choice =
         json!({ "query": query, "is_approved": true, "read_only": true, "servers": ["shop", "payroll"] });
     let answer = ada.post(CONSENT, &choice).await.ok();
@@ -102,7 +112,7 @@ async fn a_token_for_one_server_reads_no_long_call_of_another() {
     let laptop = node.api.with_key(Some(key.trim()));
     let early = call(&laptop, "/mcp", "depot__wait", json!({ "ms": 30_000 })).await;
     let calls = laptop.get("/api/v1/me/calls").await.ok();
-    let id = calls["items"][0]["id"]
+    let id = calls["items"][0]["long_call"]
         .as_str()
         .unwrap_or_else(|| panic!("{early}"));
 

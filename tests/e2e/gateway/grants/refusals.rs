@@ -151,8 +151,7 @@ async fn a_token_works_only_at_its_address_and_administers_nothing() {
     assert_eq!(echo(&with_refresh_token, SHOP).await.status, 401);
     assert_eq!(upstream.calls(), calls);
 
-    // Rules see an administrator's client as a user.
+    // Rules see the role of the person.
     node.cli(&["access", "allow", "role:admin", "shop"]).await.ok();
-    let refused = echo(&bearer, SHOP).await;
-    assert_eq!(upstream.calls(), calls, "{refused:?}");
+    client.assert_works(&tokens).await;
 }

@@ -232,3 +232,23 @@ async fn a_nested_group_costs_no_removal_and_the_status_names_it() {
     let status = node.cli(&["status"]).await.stdout;
     assert!(status.contains(&sales), "{status}");
 }
+
+#[tokio::test]
+async fn a_deletion_outlasts_a_restore_and_the_person_can_be_hired_again() {
+    let node = Node::start().await;
+    let provider = Provider::of(&node).await;
+    let person = json!({ "userName": "ada", "externalId": "1" });
+    let (id, ada) = provider.create("/Users", person.clone()).await;
+    let group = json!({ "displayName": "sales", "members": [{ "value": id }] });
+    let (_, sales) = provider.create("/Groups", group).await;
+    let file = node.scratch().join("backup").display().to_string();
+    node.cli(&["backup", &file]).await.ok();
+    assert_eq!(provider.send(Method::DELETE, &ada, "").await.status, 204);
+    node.cli(&["restore", &file, "--replace-everything"]).await.ok();
+    assert_eq!(provider.get(&ada).await.status, 404);
+    assert!(is_deactivated(&node, "ada").await);
+
+    provider.create("/Users", person).await;
+    assert!(!is_deactivated(&node, "ada").await);
+    assert!(provider.members(&sales).await.is_empty());
+}

@@ -124,7 +124,7 @@ async fn an_erasure_opens_no_server_that_was_reserved_for_the_person() {
         run(&node, command).await;
     }
     let printed = run(&node, "user erase leaver --yes").await;
-    assert!(printed.contains("no longer names the user"), "{printed}");
+    assert!(printed.contains("keeps its servers closed"), "{printed}");
     assert!(!run(&node, "access list").await.contains("leaver"));
     run(&node, "user add leaver").await;
     for user in ["bob", "leaver"] {
@@ -191,4 +191,33 @@ async fn a_lost_administrator_key_is_replaced_at_a_stopped_node() {
     assert_ne!(new, lost);
     node.use_key(new.trim());
     node.wait_audited("action=key.recover", "key.recover").await;
+}
+
+#[tokio::test]
+async fn an_erasure_keeps_the_meaning_of_a_condition_or_says_that_it_cannot() {
+    let (node, _upstream) = shop(NodeOptions::default()).await;
+    run(&node, "user add bob").await;
+    let bob = add_key(&node, "laptop", "bob").await;
+    for (condition, is_kept) in [
+        ("caller.user == 'leaver'", true),
+        (r#"caller.user in ["eve", "leaver"]"#, true),
+        ("caller.user == 'leaver' || arguments.text == 'leaver'", false),
+    ] {
+        run(&node, "user add leaver").await;
+        run(&node, "access deny user:leaver shop").await;
+        node.cli(&[
+            "access", "deny", "everyone", "shop", "--name", "only", "--if", condition,
+        ])
+        .await
+        .ok();
+        let printed = run(&node, "user erase leaver --yes").await;
+        assert!(printed.contains("is removed"), "{printed}");
+        assert_eq!(
+            printed.contains("other users can lose access"),
+            !is_kept,
+            "{printed}"
+        );
+        assert_eq!(may_call(&bob).await, is_kept, "{condition}");
+        assert!(!run(&node, "access list").await.contains("leaver"));
+    }
 }

@@ -17,6 +17,6 @@ is_approved: boolean,
  */
 read_only: boolean, 
 /**
- * Permit only these servers. Default: all, also later ones.
+ * Permit only these servers, at least one. Default: all, also later ones.
  */
-servers: Array<string>, };
+servers?: Array<string>, };

@@ -21,6 +21,8 @@ pub struct RestoreFilter {
     undoes_withdrawals: bool,
     /// The users after the restore, and those that are linked to them.
     staying: HashSet<UserId>,
+    /// The records of deletions by SCIM, by tree and key.
+    deletions: Vec<(String, String)>,
     kept: KeptWithdrawals,
 }
 
@@ -40,6 +42,7 @@ impl AccessHandle {
             present: self.kept.read()?,
             undoes_withdrawals,
             staying: by.user.into_iter().collect(),
+            deletions: Vec::new(),
             kept: KeptWithdrawals {
                 are_complete: withdrawals.are_complete,
                 ..KeptWithdrawals::default()
@@ -59,7 +62,7 @@ impl RestoreFilter {
             USERS_TREE => self.user(change).map(Some),
             _ if self.undoes_withdrawals => Ok(Some(change)),
             KEYS_TREE => self.key(change),
-            _ => self.trees.directory.provisioned.restored(change).map(Some),
+            _ => self.trees.directory.provisioned.restored(change),
         }
     }
 
@@ -89,13 +92,21 @@ impl RestoreFilter {
         };
         self.staying.insert(user.id);
         self.staying.extend(user.linked());
-        if !self.withdrawals.erased.contains(&user.id) {
-            if user.is_deactivated || self.undoes_withdrawals || !self.is_deactivated(user.id) {
-                return Ok(change);
+        let before = user.clone();
+        if self.withdrawals.erased.contains(&user.id) {
+            user.is_deactivated = true;
+        } else if !self.undoes_withdrawals {
+            let deletion = self.trees.directory.provisioned.repeat_deletion(&mut user);
+            self.deletions
+                .extend(deletion.map_err(|error| error.to_string())?);
+            if !user.is_deactivated && self.is_deactivated(user.id) {
+                user.is_deactivated = true;
+                self.kept.deactivated_users.push(user.name.clone());
             }
-            self.kept.deactivated_users.push(user.name.clone());
         }
-        user.is_deactivated = true;
+        if user == before {
+            return Ok(change);
+        }
         change.with_value(&user)
     }
 
@@ -135,7 +146,7 @@ impl RestoreFilter {
                     .is_ok_and(|user| self.withdrawals.erased.contains(&user))
             });
         }
-        Ok(barred.into_iter().collect())
+        Ok(barred.into_iter().chain(self.deletions.clone()).collect())
     }
 
     /// What has stayed withdrawn, and the users who must be erased again.

@@ -66,7 +66,7 @@ impl<'a> Action<'a> {
         }
     }
 
-    pub(super) fn is_routing(&self) -> bool {
+    pub fn is_routing(&self) -> bool {
         match self {
             Self::Tool { name, .. } => ROUTING_TOOLS.contains(name),
             Self::Anything => true,

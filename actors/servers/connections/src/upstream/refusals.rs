@@ -11,8 +11,8 @@ use troupe_policy::{CALLS, is_server_error};
 use troupe_protocol::access::Principal;
 use troupe_protocol::jsonrpc::RawReply;
 use troupe_protocol::mcp::method;
+use troupe_protocol::sandbox::{PermissionKind, SandboxRefusal};
 use troupe_protocol::server::{Audience, Sandbox, ServerName};
-use troupe_protocol::upstream::{PermissionKind, SandboxRefusal};
 use troupe_sandbox::{Refusal, Refusals};
 use url::Url;
 

@@ -21,9 +21,10 @@ use troupe_protocol::{
     live::{LiveEvent, LiveTopic},
     long_call::CallProgress,
     mcp::{Descriptor, ListKind},
+    sandbox::SandboxRefusal,
     server::{Audience, Sandbox, ServerName},
     trace::{Span, has_public_name},
-    upstream::{CallInFlight, LogLine, SandboxRefusal},
+    upstream::{CallInFlight, LogLine},
     virtual_server::{VirtualDetail, VirtualSummary},
 };
 use troupe_runtime::Deadline;

@@ -130,13 +130,27 @@ impl Access {
         self.change(|access, batch| {
             let directory = access.state.directory();
             let mut changed = Vec::new();
-            for rule in directory.rules_without(&RuleCaller::User(name.to_owned()), now()) {
-                access.kept.directory.put_rule(batch, &rule)?;
-                changed.push(format!("{} ({})", rule.id, rule.definition.in_words()));
+            let user = directory.user_named(name)?;
+            for known in directory.rules.values() {
+                match directory.rule_after_erasure(known, user, now()) {
+                    None => {
+                        access.kept.directory.remove_rule(batch, known.id);
+                        changed.push(format!("{} is removed", known.id));
+                    }
+                    Some(rule) if rule != *known => {
+                        access.kept.directory.put_rule(batch, &rule)?;
+                        changed.push(format!(
+                            "{} {}",
+                            rule.id,
+                            owner_rules::change_in_words(&known.definition, &rule.definition)
+                        ));
+                    }
+                    Some(_) => {}
+                }
             }
             access
                 .kept
-                .remove_unnamed_user(&access.state, batch, directory.user_named(name)?.clone())?;
+                .remove_unnamed_user(&access.state, batch, user.clone())?;
             Ok(changed)
         })
         .await

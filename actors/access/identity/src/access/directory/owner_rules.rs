@@ -1,6 +1,7 @@
 //! Rules that name a removed user or group: those of owners, and all at an erasure. No caller gains access by the removal. Pure.
 
-use troupe_protocol::access::{AccessRule, NewAccessRule, Role, RuleApprover, RuleCaller, RuleEffect};
+use troupe_policy::erasure::Erasure;
+use troupe_protocol::access::{AccessRule, NewAccessRule, Role, RuleApprover, RuleCaller, RuleEffect, User};
 use troupe_protocol::time::Timestamp;
 
 use super::state::{Directory, NAMES_MAX, is_in_condition};
@@ -8,15 +9,8 @@ use super::state::{Directory, NAMES_MAX, is_in_condition};
 impl Directory {
     /// The rules of owners that name this user or group, without the name.
     pub fn owner_rules_without(&self, gone: &RuleCaller, now: Timestamp) -> Vec<AccessRule> {
-        let mut changed = self.rules_without(gone, now);
-        changed.retain(|rule| rule.is_of_owner);
-        changed
-    }
-
-    /// The same for all rules.
-    pub fn rules_without(&self, gone: &RuleCaller, now: Timestamp) -> Vec<AccessRule> {
         let mut changed = Vec::new();
-        for known in self.rules.values() {
+        for known in self.rules.values().filter(|rule| rule.is_of_owner) {
             let mut rule = known.clone();
             self.remove_name(&mut rule.definition, gone, now);
             if rule != *known {
@@ -24,6 +18,24 @@ impl Directory {
             }
         }
         changed
+    }
+
+    /// A rule after the erasure of a user; `None` if it restricted only that user.
+    pub fn rule_after_erasure(&self, known: &AccessRule, user: &User, now: Timestamp) -> Option<AccessRule> {
+        let gone = RuleCaller::User(user.name.clone());
+        let mut rule = known.clone();
+        let definition = &mut rule.definition;
+        if definition.effect != RuleEffect::Allow && definition.callers.iter().all(|caller| *caller == gone) {
+            return None;
+        }
+        if let Some(condition) = &mut definition.condition {
+            *condition = with_other_user(condition, &user.name, &Erasure::of(user.id).pseudonym());
+        }
+        self.remove_name(definition, &gone, now);
+        if definition.expires_at != known.definition.expires_at {
+            "Was for an erased user, and keeps its servers closed".clone_into(&mut definition.note);
+        }
+        Some(rule)
     }
 
     fn remove_name(&self, rule: &mut NewAccessRule, gone: &RuleCaller, now: Timestamp) {
@@ -68,5 +80,46 @@ impl Directory {
         }
         let members = self.users.values().filter(|user| user.groups.contains(name));
         members.map(|user| RuleCaller::User(user.name.clone())).collect()
+    }
+}
+
+/// Replaces a name where a condition compares it with `caller.user`. Elsewhere, the same text can mean something else.
+fn with_other_user(condition: &str, name: &str, other: &str) -> String {
+    let mut text = condition.to_owned();
+    for quote in ['"', '\''] {
+        let literal = format!("{quote}{name}{quote}");
+        for (start, _) in text.clone().rmatch_indices(&literal) {
+            let end = start + literal.len();
+            let is_whole_operand = !text[end..].trim_start().starts_with(['+', '.']);
+            if is_whole_operand
+                && left_operand(&text[..start]).is_some_and(|left| left.trim_end().ends_with("caller.user"))
+            {
+                text.replace_range(start..end, &format!("{quote}{other}{quote}"));
+            }
+        }
+    }
+    text
+}
+
+/// What precedes the `==`, `!=` or `in [` whose operand or element follows this text.
+fn left_operand(text: &str) -> Option<&str> {
+    let text = text.trim_end();
+    if text.ends_with(['[', ',']) {
+        let (before, _) = text
+            .rsplit_once('[')
+            .filter(|(_, elements)| !elements.contains(']'))?;
+        return before.trim_end().strip_suffix("in");
+    }
+    text.strip_suffix("==").or_else(|| text.strip_suffix("!="))
+}
+
+/// What an erasure has done to a rule.
+pub(super) fn change_in_words(before: &NewAccessRule, after: &NewAccessRule) -> String {
+    if before.condition.is_some() && after.condition.is_none() {
+        "has lost its condition, so other users can lose access; write the rule again".to_owned()
+    } else if before.expires_at == after.expires_at {
+        format!("is now: {}", after.in_words())
+    } else {
+        "has ended, and keeps its servers closed".to_owned()
     }
 }

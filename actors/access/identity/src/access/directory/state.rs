@@ -454,6 +454,14 @@ fn check_servers(patterns: &[String]) -> Result<(), AccessError> {
 
 /// Refuses the name of a product: the rule would cover no call.
 fn check_site(site: &str) -> Result<(), AccessError> {
+    if site
+        .parse()
+        .is_ok_and(|address: std::net::IpAddr| address.is_loopback())
+    {
+        return Err(AccessError::Rule(
+            "clients at a loopback address have the site localhost; use client:localhost".to_owned(),
+        ));
+    }
     let is_site = site.contains(['.', '*']) || site.ends_with(':') || site == "localhost";
     if is_site && site.len() <= NAME_CHARS_MAX {
         return Ok(());

@@ -26,7 +26,7 @@ use crate::rest::servers::reachable;
 use crate::state::ApiState;
 
 /// Timeout for the tool list of the server. Without the list, the explanation ignores tool annotations.
-const TOOLS_TIMEOUT: Duration = Duration::from_secs(10);
+pub(super) const TOOLS_TIMEOUT: Duration = Duration::from_secs(10);
 
 pub fn routes() -> OpenApiRouter<ApiState> {
     OpenApiRouter::new().routes(routes!(explain))

@@ -174,10 +174,12 @@ async fn complete_sign_in(
             let problem = refused.problem();
             let from = from.map(|Extension(ConnectInfo(from))| from);
             // The detail names the account, which must not return to the log after an erasure.
-            let reason = if refused.holder().is_some() {
-                "the user is deactivated or removed"
-            } else {
-                &problem.detail
+            let reason = match refused.holder() {
+                Some(holder) if state.access.policy().load().caller(holder).user().is_some() => {
+                    "the user is deactivated"
+                }
+                Some(_) => "the user was deactivated and removed",
+                None => &problem.detail,
             };
             state.audit_failed_sign_in(from, refused.holder(), &reason);
             (

@@ -7,14 +7,18 @@ use troupe_config::AutoSwitch;
 use troupe_edge::{ApiError, ApiJson, ApiResult, Caller, Proof};
 use troupe_identity::access::{AccessError, CodeTerms, NewGrant};
 use troupe_identity::client::AuthMethod;
-use troupe_policy::{Action, KeyFacts, Policy};
+use troupe_policy::{Action, Arguments, KeyFacts, Policy};
 use troupe_protocol::{
-    access::{Consent, ConsentAnswer, ConsentRequest, Grant, KeyScope, Principal, Role, Via},
+    access::{
+        Consent, ConsentAnswer, ConsentRequest, Grant, KeyScope, Principal, Role, ToolAnnotations, Via,
+    },
     error::Code,
     server::{ServerName, name::BUILTIN_SERVER},
 };
+use troupe_runtime::Deadline;
 use utoipa_axum::{router::OpenApiRouter, routes};
 
+use super::access_explanation::TOOLS_TIMEOUT;
 use super::keys::{check_evasion, judges_only_key_roles};
 use crate::oauth::authorization::{Authorization, Kind};
 use crate::state::ApiState;
@@ -42,7 +46,7 @@ async fn check_consent(
         Ok((grant, terms)) => {
             let new = new_grant(&state, &caller, grant, request)?;
             match check_person(&state, &caller, &new).await {
-                Ok(key) => Ok(reached_servers(&state, &new.grant, key, &terms)),
+                Ok(key) => Ok(reached_servers(&state, &new.grant, key, &terms).await),
                 Err(error) => Err(Kind::AccessDenied.because(error.to_string())),
             }
         }
@@ -102,12 +106,19 @@ fn new_grant(
     grant: Grant,
     request: ConsentRequest,
 ) -> ApiResult<NewGrant> {
-    for name in &request.servers {
+    if request.servers.as_ref().is_some_and(Vec::is_empty) {
+        return Err(ApiError::new(
+            Code::InvalidField,
+            "`servers` is empty; name a server, or leave the field out to permit all",
+        ));
+    }
+    let servers = request.servers.unwrap_or_default();
+    for name in &servers {
         ServerName::new(name)
             .map_err(|error| ApiError::new(Code::InvalidField, format!("`servers`: {error}")))?;
     }
     let scope = KeyScope {
-        servers: request.servers,
+        servers,
         read_only: request.read_only,
         ..KeyScope::default()
     };
@@ -139,7 +150,12 @@ async fn check_person(state: &ApiState, caller: &Caller, new: &NewGrant) -> Resu
 }
 
 /// The servers that the rules would let a client with this key use.
-fn reached_servers(state: &ApiState, grant: &Grant, mut key: KeyFacts, terms: &CodeTerms) -> Vec<String> {
+async fn reached_servers(
+    state: &ApiState,
+    grant: &Grant,
+    mut key: KeyFacts,
+    terms: &CodeTerms,
+) -> Vec<String> {
     if let Some((consent, document)) = key.consent.as_mut().zip(terms.document.as_ref()) {
         consent.is_verified = document.allows(AuthMethod::PrivateKeyJwt);
     }
@@ -170,5 +186,33 @@ fn reached_servers(state: &ApiState, grant: &Grant, mut key: KeyFacts, terms: &C
     }
     let caller = policy.caller(&principal);
     servers.retain(|server| policy.decide(&caller, server, &Action::Anything).allowed);
+    // Every caller may find and call other tools through the built-in server, which says nothing about documents.
+    if let Some(tools) = builtin_tools(state).await {
+        let actions = tools.iter().map(|(name, annotations)| Action::Tool {
+            name,
+            annotations: *annotations,
+            arguments: Arguments::Any,
+        });
+        let is_reached = actions
+            .chain([Action::Read])
+            .any(|action| !action.is_routing() && policy.decide(&caller, BUILTIN_SERVER, &action).allowed);
+        servers.retain(|server| is_reached || server != BUILTIN_SERVER);
+    }
     servers
+}
+
+async fn builtin_tools(state: &ApiState) -> Option<Vec<(String, ToolAnnotations)>> {
+    let deadline = Deadline::within(TOOLS_TIMEOUT);
+    let server = state
+        .upstreams
+        .get(&ServerName::new(BUILTIN_SERVER).ok()?, deadline)
+        .await
+        .ok()?;
+    let tools = server.tools(deadline).await.ok()?;
+    Some(
+        tools
+            .iter()
+            .map(|tool| (tool.name.clone(), ToolAnnotations::of_tool(&tool.raw)))
+            .collect(),
+    )
 }

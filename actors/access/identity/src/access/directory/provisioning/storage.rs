@@ -194,24 +194,38 @@ impl ProvisionedTrees {
         self.records.put_into(batch, &deleted_key(record.id), &record)
     }
 
-    /// A record of a backup, with the provider's later deactivation or deletion of its user. The provider can then lift that.
-    pub fn restored(&self, change: RecordChange) -> Result<RecordChange, String> {
-        if change.tree != RECORDS_TREE {
-            return Ok(change);
+    /// A record of a backup, with the provider's later deactivation of its user, which the provider can then lift. `None` after a deletion.
+    pub fn restored(&self, change: RecordChange) -> Result<Option<RecordChange>, String> {
+        let present = |key: &str| self.records.get(key).map_err(|error| error.to_string());
+        if change.tree == VALUES_TREE
+            && let Some(holder) = change.value::<UserId>()?
+        {
+            return Ok(present(&deleted_key(holder))?.is_none().then_some(change));
         }
-        let Some(mut record) = change.value::<Record>()? else {
-            return Ok(change);
-        };
-        for key in [format!("user/{}", record.id), deleted_key(record.id)] {
-            let present = self.records.get(&key).map_err(|error| error.to_string())?;
-            if let Some(present) = present.filter(|present| present.is_inactive) {
+        if change.tree == RECORDS_TREE
+            && let Some(mut record) = change.value::<Record>()?
+        {
+            if present(&deleted_key(record.id))?.is_some() {
+                return Ok((change.key == deleted_key(record.id)).then_some(change));
+            }
+            if let Some(later) = present(&format!("user/{}", record.id))?.filter(|later| later.is_inactive) {
                 record.is_inactive = true;
-                record.suspended = present.suspended;
+                record.suspended = later.suspended;
                 record.attributes.insert("active".to_owned(), false.into());
-                return change.with_value(&record);
+                return change.with_value(&record).map(Some);
             }
         }
-        Ok(change)
+        Ok(Some(change))
+    }
+
+    /// Takes a backup's user whom the provider has deleted out of the provider's groups. Returns the tree and key of the deletion.
+    pub fn repeat_deletion(&self, user: &mut User) -> Result<Option<(String, String)>, StoreError> {
+        let Some(record) = self.deleted(user)? else {
+            return Ok(None);
+        };
+        let provisioned = self.group_names()?;
+        user.groups.retain(|group| !provisioned.contains(group));
+        Ok(Some((RECORDS_TREE.to_owned(), deleted_key(record.id))))
     }
 
     /// Notes an administrator's deactivation, which the provider cannot lift.

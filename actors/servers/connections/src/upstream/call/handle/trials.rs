@@ -9,8 +9,9 @@ use tokio::time::Instant;
 use troupe_outbound::{ConnectOptions, KeptFiles, TestFiles, UpstreamError};
 use troupe_protocol::access::{SecretName, SecretTemplate, TemplatePart};
 use troupe_protocol::mcp::{ListKind, Profile, ToolDescriptor};
+use troupe_protocol::sandbox::SandboxRefusal;
 use troupe_protocol::server::{ClearText, SandboxSupport, ServerName, Transport};
-use troupe_protocol::upstream::{LogLine, SandboxRefusal, UpstreamInfo};
+use troupe_protocol::upstream::{LogLine, UpstreamInfo};
 use troupe_runtime::{Deadline, boxed_future};
 
 use super::UpstreamsHandle;
