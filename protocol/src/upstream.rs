@@ -10,7 +10,7 @@ use utoipa::ToSchema;
 use crate::access::ClearText;
 use crate::id::{CorrelationId, InvalidId, NodeId};
 use crate::mcp::{Era, ListKind};
-use crate::sandbox::{SandboxRefusal, SandboxSupport};
+use crate::sandbox::SandboxSupport;
 use crate::server_name::ServerName;
 use crate::time::Timestamp;
 

@@ -297,7 +297,7 @@ fn withdrawals_in_words(kept: &KeptWithdrawals) -> String {
     );
     text += "\nroles, groups and rules are as in the backup, and removed users are back with their keys; see `troupe audit`";
     if !kept.are_complete {
-        text += "\nwarning: this cluster does not know all that happened after the backup. Repeat the revocations, \
+        text += "\nwarning: the restore does not know all that was withdrawn after the backup. Repeat the revocations, \
                  deactivations and erasures since then";
     }
     text

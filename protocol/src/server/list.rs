@@ -16,8 +16,9 @@ use super::sandbox::Restriction;
 use crate::health::{HealthHistory, HealthReport, HealthStatus};
 use crate::id::{InvalidId, travels_as_string};
 use crate::mcp::Era;
+use crate::sandbox::SandboxRefusal;
 use crate::time::Timestamp;
-use crate::upstream::{SandboxRefusal, StartProgress};
+use crate::upstream::StartProgress;
 
 /// Default number of servers on a page.
 pub const LIST_SERVERS_DEFAULT: usize = 50;

@@ -28,7 +28,7 @@ use troupe_protocol::mcp::names::{self, READ_RESULT};
 use troupe_protocol::mcp::{Descriptor, Era, method, wants_input};
 use troupe_protocol::server::name::BUILTIN_SERVER;
 use troupe_protocol::server::{Audience, ServerName};
-use troupe_protocol::virtual_server::VirtualKind;
+use troupe_protocol::virtual_server::{VirtualItem, VirtualKind};
 use troupe_runtime::Deadline;
 
 use super::aggregate::with_addresses;
@@ -151,19 +151,18 @@ impl Gateway {
     /// Whether a call at this endpoint can reach the server.
     fn leads_to(&self, endpoint: &Endpoint, server: &ServerName) -> bool {
         // The built-in `call_tool` reaches every server.
-        let reaches = |named: &ServerName| named == server || named.is_builtin();
+        let reaches = |item: &VirtualItem| {
+            item.server == *server
+                || (item.server.is_builtin() && (item.is_whole() || item.name == names::CALL_TOOL))
+        };
         match endpoint {
             Endpoint::Aggregate => true,
-            Endpoint::Server(named) => reaches(named),
+            Endpoint::Server(named) => named == server || named.is_builtin(),
             Endpoint::Virtual(name) => self
                 .parts
                 .virtual_servers
                 .get(name.as_str())
-                .is_some_and(|found| {
-                    found
-                        .items_of(VirtualKind::Tool)
-                        .any(|item| reaches(&item.server))
-                }),
+                .is_some_and(|found| found.items_of(VirtualKind::Tool).any(reaches)),
         }
     }
 

@@ -148,7 +148,7 @@ impl Backups {
         self.access.refresh().await;
         self.store.show_everywhere().await;
         let placed = self.placement.restored(deadline).await;
-        let withdrawals = self.erase_again(filter, &request.by).await?;
+        let withdrawals = self.erase_again(filter, made_at, &request.by).await?;
         placed?;
         // Only now, so that a failure leaves the restored records usable.
         recorded.map_err(BackupError::Unaudited)?;

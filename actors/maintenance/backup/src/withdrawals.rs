@@ -10,6 +10,7 @@ use troupe_policy::erasure::Erasure;
 use troupe_protocol::access::Principal;
 use troupe_protocol::api::KeptWithdrawals;
 use troupe_protocol::error::Code;
+use troupe_protocol::time::Timestamp;
 use troupe_removal::Subject;
 use troupe_runtime::{Deadline, acting};
 use troupe_store::replicated::WRITE_WITHIN;
@@ -36,11 +37,13 @@ impl Backups {
     pub(crate) async fn erase_again(
         &self,
         filter: RestoreFilter,
+        made_at: Timestamp,
         by: &Principal,
     ) -> Result<KeptWithdrawals, BackupError> {
+        let afterwards = self.audit_log.withdrawals_since(made_at).await.map_err(failed)?;
         let erasing = async {
             Act::begin(NewAuditEvent::new(by, "cluster.restore", "").detail(BY_RESTORE));
-            let (mut kept, erased) = filter.finish();
+            let (mut kept, erased) = filter.finish(&afterwards);
             for user in erased {
                 let subject = match self.removals.subject(&user.to_string()).await {
                     Err(error) if error.code == Code::UserNotFound => Subject {

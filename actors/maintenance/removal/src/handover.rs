@@ -76,22 +76,21 @@ impl Removals {
         let keepers = staying.range(leaving.id..).chain(staying.range(..leaving.id));
         let keepers: Vec<NodeId> = keepers.copied().take(KEEPERS).collect();
         for keeper in keepers {
-            match keeper == self.cluster.node_id() {
-                true => self.copy_here(peers, leaving.id).await?,
-                false => {
-                    peers
-                        .copy_at(keeper, leaving, Deadline::within(COPY_TIMEOUT))
-                        .await?
-                }
+            if keeper == self.cluster.node_id() {
+                self.copy_here(peers, leaving.id).await?;
+            } else {
+                peers
+                    .copy_at(keeper, leaving, Deadline::within(COPY_TIMEOUT))
+                    .await?;
             }
         }
-        match staying.is_subset(&self.cluster.staying().await.map_err(failed)?) {
-            true => Ok(()),
-            false => Err(ServiceError::new(
+        if !staying.is_subset(&self.cluster.staying().await.map_err(failed)?) {
+            return Err(ServiceError::new(
                 Code::NodeUnreachable,
                 "other nodes left meanwhile",
-            )),
+            ));
         }
+        Ok(())
     }
 
     /// Copies the history of a drained member to this node, as far as two staying nodes do not have it.

@@ -149,8 +149,9 @@ impl RestoreFilter {
         Ok(barred.into_iter().chain(self.deletions.clone()).collect())
     }
 
-    /// What has stayed withdrawn, and the users who must be erased again.
-    pub fn finish(self) -> (KeptWithdrawals, BTreeSet<UserId>) {
+    /// What has stayed withdrawn, and the users who must be erased again. The filter has missed what was withdrawn during the restore.
+    pub fn finish(mut self, afterwards: &Withdrawals) -> (KeptWithdrawals, BTreeSet<UserId>) {
+        self.kept.are_complete &= afterwards.entries == self.withdrawals.entries;
         (self.kept, self.withdrawals.erased)
     }
 }
