@@ -302,7 +302,7 @@ mod tests {
             std::future::pending().await
         };
         assert_eq!(duration_of(&startup, starting).await, Duration::from_secs(35));
-        assert!(startup.timeout_reason().contains("--url"));
+        assert!(startup.timeout_reason().contains("register its URL"));
         assert_eq!(
             *steps.lock(),
             [StartStep::InstallingPackages, StartStep::Starting]
