@@ -27,6 +27,8 @@ const EVENTS_MAX: usize = 1_024;
 struct ServerHealth {
     report: Arc<HealthReport>,
     history: History,
+    /// What this node has published last, unless another node has reported since.
+    published: Option<Arc<HealthReport>>,
 }
 
 /// The status as it counts for the uptime.
@@ -112,11 +114,19 @@ impl Board {
         probe: Option<Option<f64>>,
         change: impl FnOnce(&mut HealthReport),
     ) -> Arc<HealthReport> {
-        let before = self.report(name).unwrap_or_default();
         let report = self.change(name, probe, Source::Here, change);
-        let (key, news) = HealthNews::of(name, &before, &report);
+        let (key, news) = self.next_news(name, &report);
         self.news.publish_json(key, &(name, news));
         report
+    }
+
+    /// After a takeover this is the whole report, because a restarted node no longer gets it from the former prober.
+    fn next_news(&self, name: &ServerName, report: &Arc<HealthReport>) -> (String, HealthNews) {
+        let mut known = self.known.lock();
+        let published = known
+            .get_mut(name)
+            .and_then(|known| known.published.replace(Arc::clone(report)));
+        HealthNews::of(name, &published.unwrap_or_default(), report)
     }
 
     /// Takes over what another node let know.
@@ -153,6 +163,9 @@ impl Board {
             report.outage_ended_at = Some(now);
         }
         let is_told = source == Source::OtherNode;
+        if is_told {
+            known.published = None;
+        }
         if report.since.is_none() || (report.status != before && !is_told) {
             report.since = Some(now);
         }
@@ -220,6 +233,22 @@ impl Board {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_node_that_takes_over_publishes_the_whole_report_once() {
+        let name = ServerName::new("shop").unwrap();
+        let board = Board::new(Timestamp::default);
+        let report = board.update(&name, None, |report| report.status = HealthStatus::Online);
+        board.hear(
+            &name,
+            HealthNews::Report(Box::new(HealthReport::clone(&report)), String::new()),
+        );
+        assert!(matches!(
+            board.next_news(&name, &report).1,
+            HealthNews::Report(..)
+        ));
+        assert!(matches!(board.next_news(&name, &report).1, HealthNews::Probed(_)));
+    }
 
     #[test]
     fn only_an_outage_that_checks_have_seen_has_an_end() {
