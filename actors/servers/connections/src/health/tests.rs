@@ -163,5 +163,5 @@ async fn a_connection_is_tested_before_it_is_saved() {
         .await;
     let error = report.error.unwrap();
     assert!(!report.ok && error.contains("not ready within 300 ms"), "{error}");
-    assert!(error.contains("--start-timeout-ms"), "{error}");
+    assert!(error.contains("Raise the server's start timeout"), "{error}");
 }

@@ -145,6 +145,8 @@ pub struct LogRing {
     secrets: Mutex<Vec<SecretString>>,
     /// Total number of lines so far.
     pushed: AtomicU64,
+    /// Its value when the present phase began.
+    phase_start: AtomicU64,
     /// Tokens, which change; the last is the newest.
     tokens: Mutex<VecDeque<SecretString>>,
     stderr: Mutex<LineMasker>,
@@ -206,8 +208,8 @@ impl LogRing {
             text.truncate(cut);
             text.push('…');
         }
-        self.pushed.fetch_add(1, Ordering::Relaxed);
         let mut lines = self.lines.lock();
+        self.pushed.fetch_add(1, Ordering::Relaxed);
         let lines_max = self.owner.get().map_or(LOG_LINES_MAX, |_| PRIVATE_LINES_MAX);
         while lines.len() >= lines_max {
             lines.pop_front();
@@ -223,6 +225,22 @@ impl LogRing {
     /// Adds a line from Troupe.
     pub(super) fn note(&self, text: &str) {
         self.push(LogSource::Troupe, None, text);
+    }
+
+    /// Adds a line from Troupe that begins a phase, such as a start. Earlier output explains no later failure.
+    pub(super) fn begin_phase(&self, text: &str) {
+        self.note(text);
+        self.phase_start
+            .store(self.pushed.load(Ordering::Relaxed), Ordering::Relaxed);
+    }
+
+    /// The number of lines in the present phase. The caller has locked the lines.
+    fn lines_in_phase(&self) -> usize {
+        let count = self
+            .pushed
+            .load(Ordering::Relaxed)
+            .saturating_sub(self.phase_start.load(Ordering::Relaxed));
+        usize::try_from(count).unwrap_or(usize::MAX)
     }
 
     /// Adds a line from Troupe about a running process.
@@ -255,8 +273,9 @@ impl LogRing {
     /// The last warning since the last start.
     fn last_warning(&self) -> Option<String> {
         let lines = self.lines.lock();
-        let last = lines.iter().rfind(|line| line.source == LogSource::Troupe)?;
-        last.level.is_some().then(|| last.text.clone())
+        let mut since_start = lines.iter().rev().take(self.lines_in_phase());
+        let last = since_start.find(|line| line.source == LogSource::Troupe && line.level.is_some())?;
+        Some(last.text.clone())
     }
 
     /// The refusal that the last warning is about.
@@ -273,10 +292,8 @@ impl LogRing {
             return self.last_warning();
         };
         Some(format!(
-            "the sandbox does not allow {}; add this permission (command line: --allow-{} {})",
-            refusal.action(),
-            refusal.kind(),
-            refusal.subject()
+            "the sandbox does not allow {}; add this to the server's permissions",
+            refusal.action()
         ))
     }
 
@@ -311,10 +328,7 @@ impl LogRing {
     /// Reads the standard error output since the last start: lines that are not empty, the oldest first.
     fn with_last_output<T>(&self, read: impl FnOnce(&[&str]) -> T) -> T {
         let lines = self.lines.lock();
-        let since_start = lines
-            .iter()
-            .rev()
-            .take_while(|line| line.source != LogSource::Troupe || line.level.is_some());
+        let since_start = lines.iter().rev().take(self.lines_in_phase());
         let mut words: Vec<&str> = since_start
             .filter(|line| line.source == LogSource::Stderr && !line.text.trim().is_empty())
             .take(SEARCHED_LINES_MAX)
@@ -425,9 +439,10 @@ mod tests {
     fn last_words_are_those_since_the_last_start() {
         let ring = LogRing::default();
         ring.push(LogSource::Stderr, None, "old");
-        ring.note("starting");
+        ring.begin_phase("starting");
         ring.push(LogSource::Stderr, None, "Traceback");
         ring.push(LogSource::Stderr, None, "ImportError: x");
+        ring.note("health check: online");
         assert_eq!(ring.last_words(), "ImportError: x");
     }
 }

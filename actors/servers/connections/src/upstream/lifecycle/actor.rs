@@ -161,13 +161,15 @@ impl UpstreamActor {
         }
         let info = Arc::clone(&connection.info);
         *self.pooled_server.era.lock() = Some(info.era);
-        self.pooled_server.log.note(&match connection.is_dormant() {
-            true => "idle: the process starts at the next call".to_owned(),
-            false => format!(
-                "connected: {} {}, {} era, protocol version {}",
-                info.server_info.name, info.server_info.version, info.era, info.protocol_version
-            ),
-        });
+        self.pooled_server
+            .log
+            .begin_phase(&match connection.is_dormant() {
+                true => "idle: the process starts at the next call".to_owned(),
+                false => format!(
+                    "connected: {} {}, {} era, protocol version {}",
+                    info.server_info.name, info.server_info.version, info.era, info.protocol_version
+                ),
+            });
         tracing::info!(server = %self.pooled_server.name, era = %info.era, "connected");
         self.pooled_server.lists.forget_all();
         self.pooled_server.store_info(&info);
@@ -284,7 +286,9 @@ impl UpstreamActor {
 
     fn report_failure(&self, error: &UpstreamError) {
         let reason = error.clone().without_search_path().to_string();
-        self.pooled_server.log.note(&format!("not connected: {reason}"));
+        self.pooled_server
+            .log
+            .begin_phase(&format!("not connected: {reason}"));
         // The node's log can be exported.
         let logged = self.pooled_server.for_others(error.clone());
         tracing::warn!(server = %self.pooled_server.name, error = %logged, "not connected");

@@ -149,7 +149,7 @@ impl Startup {
             false => "",
         };
         format!(
-            "{what} within {} ms. Raise the start timeout (command line: --start-timeout-ms MS){hint}",
+            "{what} within {} ms. Raise the server's start timeout{hint}",
             timeout.as_millis()
         )
     }

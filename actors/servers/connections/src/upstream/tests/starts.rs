@@ -86,7 +86,7 @@ async fn a_start_timeout_names_its_setting() {
     bed.register_script("silent", "sleep 100");
     let error = bed.call("silent", "pid").await.unwrap_err().to_string();
     assert!(error.contains("not ready within 1000 ms"), "{error}");
-    assert!(error.contains("--start-timeout-ms"), "{error}");
+    assert!(error.contains("Raise the server's start timeout"), "{error}");
 }
 
 /// The running process according to a log, which must never have two at the same time.

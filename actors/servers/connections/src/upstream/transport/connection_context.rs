@@ -297,7 +297,7 @@ impl ConnectionContext {
         if self.reason.set(reason.clone()).is_err() {
             return;
         }
-        self.log.note(&format!("connection ended: {reason}"));
+        self.log.begin_phase(&format!("connection ended: {reason}"));
         self.gone.cancel();
         self.calls.connection_lost(self.connection, &reason);
         if !self.is_closing.load(Ordering::Acquire) {

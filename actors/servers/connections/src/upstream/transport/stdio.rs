@@ -120,7 +120,7 @@ impl StdioLink {
         };
         let bundle = bundled.as_ref().map(|bundled| bundled.folder.as_str());
         let cwd = cwd.as_deref().or(bundle);
-        connection_context.log.note(&format!("starting {command}"));
+        connection_context.log.begin_phase(&format!("starting {command}"));
         let (mut tree, pipes, confinement) = match &dependencies.options.sandbox {
             Some(allowed) => {
                 let line = CommandLine {
@@ -364,9 +364,7 @@ impl Pump {
                 format!("{reason} (last output: {last_words})")
             };
             if let Some(variable) = self.connection_context.log.missing_variable() {
-                reason = format!(
-                    "{reason}; add {variable} to the server's environment (command line: --env {variable}=VALUE)"
-                );
+                reason = format!("{reason}; add {variable} to the server's environment");
             }
         }
         self.connection_context.lost(&reason);

@@ -104,7 +104,7 @@ impl<'a> Installation<'a> {
     /// Fills the empty folder. Returns the program within it.
     pub async fn install(&self, versions: Versions<'_>) -> io::Result<(PathBuf, Resolution)> {
         self.log
-            .note(&format!("installing {}", self.runner.packages.join(" ")));
+            .begin_phase(&format!("installing {}", self.runner.packages.join(" ")));
         match self.runner.tool {
             Tool::Npm => Box::pin(npm::install(self, versions)).await,
             Tool::Uv => Box::pin(uv::install(self, versions)).await,

@@ -137,7 +137,7 @@ async fn run_scripts(
     for path in optional {
         let args = npm_line("rebuild", std::slice::from_ref(&path));
         if installation.run_in(&private, args, &settings).await.is_err() {
-            installation.log.note(&format!(
+            installation.log.begin_phase(&format!(
                 "the optional package {path} cannot be built, and is left out"
             ));
             // A script can have replaced any folder by a link.
