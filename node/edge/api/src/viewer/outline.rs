@@ -14,13 +14,17 @@ use troupe_protocol::{
     trace::{Outcome, SERVER_ERROR},
 };
 
-/// An error with a code keeps only the code and its title. Errors without one are failures of actors.
+/// An error with a code keeps only the code, and its HTTP status or title. Errors without one are failures of actors.
 pub fn of_outcome(outcome: Outcome) -> Outcome {
     let Outcome::Failed { error } = &outcome else {
         return outcome;
     };
-    let code = error.split_once(": ").map_or("", |(code, _)| code);
+    let (code, detail) = error.split_once(": ").unwrap_or_default();
+    let is_status = detail
+        .strip_prefix("HTTP ")
+        .is_some_and(|status| status.parse::<u16>().is_ok());
     let title = match code.parse::<Code>() {
+        Ok(_) if is_status => detail,
         Ok(known) => known.entry().title,
         Err(_) if code.parse::<i64>().is_ok() => SERVER_ERROR,
         Err(_) => return outcome,
@@ -255,6 +259,8 @@ mod tests {
     fn errors_keep_their_code() {
         let failed = |error: &str| Outcome::Failed { error: error.into() };
         for (error, shown) in [
+            ("T3001: HTTP 401", "T3001: HTTP 401"),
+            ("T3001: HTTP 401 (for ada)", "T3001: server unreachable"),
             ("T1003: no file MARK", "T1003: not found"),
             ("-32602: no customer MARK", "-32602: the server returned an error"),
             ("cannot write: disk full", "cannot write: disk full"),
