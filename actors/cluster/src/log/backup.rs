@@ -8,7 +8,7 @@
 //!
 //! The log's own records (members, who votes) are in no restore: they say what this cluster is, not what it holds.
 
-use std::collections::HashSet;
+use std::collections::{HashMap, HashSet};
 use std::fs::File;
 use std::io::{BufReader, BufWriter, Read, Seek, Write};
 use std::iter::Peekable;
@@ -23,7 +23,8 @@ use troupe_protocol::time::Timestamp;
 use troupe_protocol::wire;
 use troupe_runtime::Deadline;
 use troupe_store::replicated::{
-    RECORD_BATCH_BYTES_MAX, RECORD_BATCH_CHANGES_MAX, RecordChange, ReplicatedSnapshot, records_of_chunk,
+    RECORD_BATCH_BYTES_MAX, RECORD_BATCH_CHANGES_MAX, RecordChange, RecordGuard, ReplicatedSnapshot,
+    records_of_chunk,
 };
 use troupe_store::{RecordBatch, StoreError};
 
@@ -132,6 +133,8 @@ pub struct Spared {
     pub growing_trees: Vec<&'static str>,
     /// And these records, by tree and key.
     pub records: HashSet<(String, String)>,
+    /// Records that are replaced only in these versions. Another version ends the restore with [`LogError::Conflict`].
+    pub guards: Vec<RecordGuard>,
 }
 
 impl Spared {
@@ -224,12 +227,7 @@ async fn restore(
         };
         let wanted = of_image(wanted).filter(is_meant);
         let current = of_state(state.snapshot()?).filter(is_meant);
-        find_differences(
-            wanted.peekable(),
-            current.peekable(),
-            &spared.growing_trees,
-            &batches,
-        )
+        find_differences(wanted.peekable(), current.peekable(), &spared, &batches)
     });
     while let Some(batch) = ready.recv().await {
         write_for_sure(core, batch, deadline).await?;
@@ -259,9 +257,14 @@ type Changes<I> = Peekable<I>;
 fn find_differences(
     mut wanted: Changes<impl Iterator<Item = Result<RecordChange, LogError>>>,
     mut current: Changes<impl Iterator<Item = Result<RecordChange, LogError>>>,
-    growing_trees: &[&str],
+    spared: &Spared,
     batches: &mpsc::Sender<RecordBatch>,
 ) -> Result<Restored, LogError> {
+    let guards: HashMap<_, _> = spared
+        .guards
+        .iter()
+        .map(|guard| ((&guard.tree, &guard.key), guard))
+        .collect();
     let mut restored = Restored::default();
     let mut batch = RecordBatch::default();
     let mut bytes = 0;
@@ -289,7 +292,7 @@ fn find_differences(
                 restored.unchanged += 1;
                 continue;
             }
-            (_, Some(old)) if growing_trees.contains(&old.tree.as_str()) => continue,
+            (_, Some(old)) if spared.growing_trees.contains(&old.tree.as_str()) => continue,
             (Some(put), _) => {
                 restored.put += 1;
                 put
@@ -300,14 +303,19 @@ fn find_differences(
             }
             (None, None) => continue,
         };
-        let is_full = bytes + change.bytes() > RECORD_BATCH_BYTES_MAX
-            || batch.changes.len() >= RECORD_BATCH_CHANGES_MAX;
+        let guard = guards.get(&(&change.tree, &change.key)).copied().cloned();
+        let addition = RecordBatch {
+            guards: Vec::from_iter(guard),
+            changes: vec![change],
+        };
+        let is_full = bytes + addition.bytes() > RECORD_BATCH_BYTES_MAX
+            || batch.changes.len() + batch.guards.len() + addition.guards.len() >= RECORD_BATCH_CHANGES_MAX;
         if is_full {
             bytes = 0;
             send(batches, std::mem::take(&mut batch))?;
         }
-        bytes += change.bytes();
-        batch.changes.push(change);
+        bytes += addition.bytes();
+        batch.append(addition);
     }
     if !batch.is_empty() {
         send(batches, batch)?;

@@ -16,6 +16,11 @@ use troupe_store::{StoreError, WriteError};
 pub enum BackupError {
     #[error("cannot keep what was withdrawn since the backup ({0}); repeat the restore")]
     Withdrawals(#[from] ServiceError),
+    #[error(
+        "the restore is incomplete, because keys or users kept changing while it ran. Pause what changes them, such as \
+         provisioning, and run `troupe restore` again"
+    )]
+    KeepsChanging,
     /// The file is damaged, or no backup.
     #[error("cannot use the backup, because {0}")]
     Invalid(String),
@@ -107,6 +112,7 @@ impl Coded for BackupError {
     fn code(&self) -> Code {
         match self {
             Self::Withdrawals(error) => error.code,
+            Self::KeepsChanging => Code::WriteConflict,
             Self::Invalid(_) | Self::TooNew { .. } | Self::NodesTooOld { .. } => Code::BackupInvalid,
             Self::KeyWrong | Self::KeyNeeded => Code::InvalidField,
             Self::Io(_) => Code::StoreUnavailable,

@@ -21,6 +21,7 @@ mod encryption;
 mod error;
 mod file;
 mod restore;
+mod rewriting;
 mod schedule;
 mod withdrawals;
 mod write;

@@ -2,14 +2,13 @@
 
 use std::collections::HashSet;
 use std::fs::File;
-use std::io::{BufWriter, Seek, Write};
+use std::io::Seek;
 use std::time::Duration;
 
 use futures::StreamExt;
 use tokio::sync::mpsc;
 use tokio_stream::wrappers::ReceiverStream;
-use troupe_assistant::documents;
-use troupe_cluster::log::{BackupHeader, ImageWriter, Restored, Spared};
+use troupe_cluster::log::{BackupHeader, LogError, Restored, Spared};
 use troupe_identity::access::{RenamedKey, RestoreFilter, keys_of_other_nodes, rename_duplicates};
 use troupe_policy::audit::AuditedRecords;
 use troupe_protocol::access::{Principal, SecretName};
@@ -20,21 +19,22 @@ use troupe_runtime::Deadline;
 use troupe_secrets::vault::backup::{SecretsRestore, remove_secrets};
 use troupe_secrets::vault::{self, BackupKey};
 use troupe_store::life_cycle::Restore;
-use troupe_store::replicated::{RecordChange, chunk_of_records, records_of_chunk};
+use troupe_store::replicated::{RecordChange, RecordGuard};
 use troupe_store::{BlobId, BlobWriter, Blobs, Store, files};
 
 use crate::contents::{Examined, examine_with};
 use crate::encryption::{Opened, open};
 use crate::error::BackupError;
 use crate::file::{BackupReader, Header, Part};
+use crate::rewriting::RecordSource;
 use crate::{Backups, in_background};
 
 /// Longest search for files that are in no backup, on other nodes.
 const SEARCH_WITHIN: Duration = Duration::from_secs(120);
 /// Files that are copied to other nodes at the same time.
 const FILES_AT_ONCE: usize = 4;
-/// A chunk of records is closed at this size.
-const CHUNK_BYTES: usize = 96 * 1024;
+/// How often a restore begins its writes, when keys or users change meanwhile.
+const ATTEMPTS_MAX: usize = 10;
 
 /// What is to be restored.
 pub struct RestoreRequest {
@@ -77,6 +77,15 @@ pub struct RestoreSummary {
     pub withdrawals: KeptWithdrawals,
 }
 
+/// The records to write, without what was withdrawn until they were prepared.
+struct Attempt {
+    source: RecordSource,
+    image: File,
+    spared: Spared,
+    filter: RestoreFilter,
+    documents_without_files: u64,
+}
+
 impl Backups {
     /// Replaces the records of the cluster by those of a backup. The members, their keys and the caller's key stay. Nothing is
     /// written before the whole backup was read and found to be right.
@@ -108,19 +117,16 @@ impl Backups {
         restored_files.extend(examined.census.files_needed());
         let _pinned = self.blobs.pin(&restored_files);
         let backup = self.restore_files(&examined, backup).await?;
-        let available = self.files_available(&examined).await;
-        let folder = self.store.folder().to_owned();
-        let origin = examined.header.origin.clone();
-        let mut filter = self
-            .restore_filter(&origin, &request.by, request.undoes_withdrawals)
+        let source = RecordSource {
+            backup,
+            origin: examined.header.origin.clone(),
+            secrets,
+            available_files: self.files_available(&examined).await,
+        };
+        let attempt = self
+            .prepare_attempt(source, &request.by, request.undoes_withdrawals)
             .await?;
-        let rewritten = in_background(move || {
-            let mut rewriting = Rewriting::begin(files::nameless(&folder)?, &origin)?;
-            rewriting.run(backup, &secrets, &available, &mut filter)?;
-            Ok((rewriting.finish()?, filter))
-        });
-        let ((records, documents_without_files), filter) = rewritten.await?;
-        let spared = self.spared(&request.by, filter.prepare_removals().await?);
+        let documents_without_files = attempt.documents_without_files;
         let audited = self.audited_records().await?;
         // First of all: no server of another cluster may get a secret that has the same name here.
         let removed = match is_own {
@@ -130,7 +136,9 @@ impl Backups {
         // Before the records, so that no restored server starts without its files.
         let homes = self.restore_homes(&examined).await?;
         let homes_incomplete = examined.incomplete_homes();
-        let mut records = self.log.restore(records, spared, deadline).await?;
+        let (mut records, filter) = self
+            .write_records(attempt, &request.by, request.undoes_withdrawals, deadline)
+            .await?;
         let joined = examined.census.audit_head.clone();
         let replaced = audited.replaced_in(&self.audited_records().await?);
         let made_at = examined.header.origin.made_at;
@@ -172,6 +180,53 @@ impl Backups {
             withdrawals,
             keys_of_other_nodes: keys_of_other_nodes(&self.store, &members)?,
         })
+    }
+
+    async fn prepare_attempt(
+        &self,
+        mut source: RecordSource,
+        by: &Principal,
+        undoes_withdrawals: bool,
+    ) -> Result<Attempt, BackupError> {
+        // Before the filter, so that each withdrawal is known to the filter or breaks a guard.
+        let guards = self.access.withdrawal_guards()?;
+        let mut filter = self
+            .restore_filter(&source.origin, by, undoes_withdrawals)
+            .await?;
+        let folder = self.store.folder().to_owned();
+        let rewritten = in_background(move || {
+            let written = source.write_image(files::nameless(&folder)?, &mut filter)?;
+            Ok((written, source, filter))
+        });
+        let ((image, documents_without_files), source, filter) = rewritten.await?;
+        Ok(Attempt {
+            spared: self.spared(by, filter.prepare_removals().await?, guards),
+            source,
+            image,
+            filter,
+            documents_without_files,
+        })
+    }
+
+    /// Begins again when a key or user has changed meanwhile. What an earlier attempt has written then counts as unchanged.
+    async fn write_records(
+        &self,
+        mut attempt: Attempt,
+        by: &Principal,
+        undoes_withdrawals: bool,
+        deadline: Deadline,
+    ) -> Result<(Restored, RestoreFilter), BackupError> {
+        let mut attempts = 1;
+        loop {
+            match self.log.restore(attempt.image, attempt.spared, deadline).await {
+                Err(LogError::Conflict(_)) if attempts < ATTEMPTS_MAX => attempts += 1,
+                Err(LogError::Conflict(_)) => return Err(BackupError::KeepsChanging),
+                restored => return Ok((restored?, attempt.filter)),
+            }
+            attempt = self
+                .prepare_attempt(attempt.source, by, undoes_withdrawals)
+                .await?;
+        }
     }
 
     async fn audited_records(&self) -> Result<AuditedRecords, BackupError> {
@@ -237,13 +292,19 @@ impl Backups {
     }
 
     /// Also keeps the keys of the caller and the nodes, and the vault's key record, so that no rotation is undone.
-    fn spared(&self, by: &Principal, mut records: HashSet<(String, String)>) -> Spared {
+    fn spared(
+        &self,
+        by: &Principal,
+        mut records: HashSet<(String, String)>,
+        guards: Vec<RecordGuard>,
+    ) -> Spared {
         records.extend(self.access.kept_by_a_restore(by));
         records.extend(vault::KEY_RECORDS.map(|(tree, key)| (tree.to_owned(), key.to_owned())));
         Spared {
             trees: trees_that(&self.store, Restore::Keep),
             growing_trees: trees_that(&self.store, Restore::Merge),
             records,
+            guards,
         }
     }
 
@@ -355,90 +416,4 @@ fn write_files(
     }
     backup.rewind()?;
     Ok(backup)
-}
-
-/// The records of a backup as they are to be here: an image for the log.
-struct Rewriting {
-    image: ImageWriter<BufWriter<File>>,
-    /// Records for the next chunk.
-    gathered: Vec<RecordChange>,
-    bytes: usize,
-    documents_without_files: u64,
-}
-
-impl Rewriting {
-    fn begin(out: File, origin: &BackupHeader) -> Result<Self, BackupError> {
-        let header = serde_json::to_vec(origin).map_err(|error| BackupError::Invalid(error.to_string()))?;
-        Ok(Self {
-            image: ImageWriter::begin(BufWriter::new(out), &header)?,
-            gathered: Vec::new(),
-            bytes: 0,
-            documents_without_files: 0,
-        })
-    }
-
-    fn run(
-        &mut self,
-        backup: Opened,
-        secrets: &SecretsRestore,
-        available: &HashSet<BlobId>,
-        filter: &mut RestoreFilter,
-    ) -> Result<(), BackupError> {
-        let mut reader = BackupReader::begin(backup)?;
-        while let Some(part) = reader.next()? {
-            let Part::Records(chunk) = part else { continue };
-            for change in records_of_chunk(&chunk).map_err(BackupError::Invalid)? {
-                let Some(change) = secrets.restored(change).map_err(BackupError::Invalid)? else {
-                    continue;
-                };
-                let Some(change) = filter.restored(change).map_err(BackupError::Invalid)? else {
-                    continue;
-                };
-                let change = self.with_files(change, available).map_err(BackupError::Invalid)?;
-                self.take(change)?;
-            }
-        }
-        Ok(())
-    }
-
-    /// A document whose files are missing is restored as one that must be read again, or cannot be.
-    fn with_files(
-        &mut self,
-        change: RecordChange,
-        available: &HashSet<BlobId>,
-    ) -> Result<RecordChange, String> {
-        let document = documents::backup::BackedUp::of(&change)?;
-        let restored = document.and_then(|document| document.restored(|id| available.contains(id)));
-        let Some(restored) = restored else {
-            return Ok(change);
-        };
-        self.documents_without_files += u64::from(documents::backup::has_failed(&restored));
-        change.with_value(&restored)
-    }
-
-    fn take(&mut self, change: RecordChange) -> Result<(), BackupError> {
-        self.bytes += change.bytes();
-        self.gathered.push(change);
-        if self.bytes >= CHUNK_BYTES {
-            self.close_chunk()?;
-        }
-        Ok(())
-    }
-
-    fn close_chunk(&mut self) -> Result<(), BackupError> {
-        self.bytes = 0;
-        if let Some(chunk) = chunk_of_records(&std::mem::take(&mut self.gathered)) {
-            self.image.chunk(&chunk)?;
-        }
-        Ok(())
-    }
-
-    fn finish(mut self) -> Result<(File, u64), BackupError> {
-        self.close_chunk()?;
-        let mut out = self.image.finish()?;
-        out.flush()?;
-        let mut file = out.into_inner().map_err(std::io::IntoInnerError::into_error)?;
-        file.rewind()?;
-        Ok((file, self.documents_without_files))
-    }
 }

@@ -43,7 +43,14 @@ impl Backups {
         let afterwards = self.audit_log.withdrawals_since(made_at).await.map_err(failed)?;
         let erasing = async {
             Act::begin(NewAuditEvent::new(by, "cluster.restore", "").detail(BY_RESTORE));
-            let (mut kept, erased) = filter.finish(&afterwards);
+            let (mut kept, mut erased) = filter.finish();
+            // Also those who were erased while the restore ran.
+            erased.extend(
+                afterwards
+                    .erased
+                    .into_iter()
+                    .filter(|user| by.user != Some(*user)),
+            );
             for user in erased {
                 let subject = match self.removals.subject(&user.to_string()).await {
                     Err(error) if error.code == Code::UserNotFound => Subject {

@@ -118,6 +118,62 @@ async fn a_restore_undoes_a_removal_and_keeps_withdrawals_unless_it_is_told_othe
 }
 
 #[tokio::test]
+async fn a_running_restore_undoes_no_withdrawal() {
+    let (node, _upstream) = shop(NodeOptions::default()).await;
+    let mut withdrawals = Vec::new();
+    for number in 0..8 {
+        let name = format!("person-{number}");
+        run(&node, &format!("user add {name}")).await;
+        let command = ["key revoke", "user deactivate"][number % 2];
+        withdrawals.push((format!("{command} {name}"), add_key(&node, &name, &name).await));
+    }
+    let file = node.scratch().join("cluster.backup").display().to_string();
+    run(&node, &format!("backup {file}")).await;
+
+    // Each withdrawal arrives in a later step of its restore.
+    let restore = format!("restore {file} --replace-everything");
+    let began = std::time::Instant::now();
+    run(&node, &restore).await;
+    let interval = began.elapsed() / 10;
+    for (step, (command, key)) in (0..).zip(&withdrawals) {
+        assert!(may_call(key).await, "{command}");
+        let withdrawing = async {
+            tokio::time::sleep(interval * step).await;
+            run(&node, command).await
+        };
+        tokio::join!(run(&node, &restore), withdrawing);
+        assert!(!may_call(key).await, "{command}");
+    }
+}
+
+#[tokio::test]
+async fn an_activation_by_scim_without_effect_is_reported() {
+    let Some(office) = Office::start().await else {
+        return;
+    };
+    let node = &office.company.node;
+    let older = node.scratch().join("older.backup").display().to_string();
+    let newer = node.scratch().join("newer.backup").display().to_string();
+    run(node, &format!("backup {older}")).await;
+    let ada = office.hire("ada", "Operators", "legal").await;
+    run(node, &format!("backup {newer}")).await;
+    let path = format!("/Users/{}", ada.scim_id);
+    office.scim.set_active(&path, false).await;
+    for file in [older, newer] {
+        run(node, &format!("restore {file} --replace-everything")).await;
+    }
+    office.scim.set_active(&path, true).await;
+    assert_eq!(ada.calls().await, [false; 3]);
+    let status = run(node, "status").await;
+    assert!(
+        status.contains("ada is active at the provider, but stays deactivated"),
+        "{status}"
+    );
+    run(node, "user activate ada").await;
+    assert!(may_call(&ada.credentials[2].api).await);
+}
+
+#[tokio::test]
 async fn an_erasure_opens_no_server_that_was_reserved_for_the_person() {
     let (node, _upstream) = shop(NodeOptions::default()).await;
     for command in ["user add leaver", "user add bob", "access allow user:leaver shop"] {

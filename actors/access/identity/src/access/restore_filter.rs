@@ -6,6 +6,7 @@ use std::collections::{BTreeSet, HashSet};
 use troupe_policy::audit::Withdrawals;
 use troupe_protocol::access::{Principal, User, UserId};
 use troupe_protocol::api::KeptWithdrawals;
+use troupe_store::replicated::RecordGuard;
 use troupe_store::{RecordBatch, RecordChange};
 
 use super::directory::USERS_TREE;
@@ -27,6 +28,16 @@ pub struct RestoreFilter {
 }
 
 impl AccessHandle {
+    /// Guards that keep a restore from overwriting what is withdrawn from now on.
+    ///
+    /// # Errors
+    /// When the store cannot read.
+    pub fn withdrawal_guards(&self) -> Result<Vec<RecordGuard>, AccessError> {
+        let mut batch = RecordBatch::default();
+        self.kept.guard_withdrawals(&mut batch)?;
+        Ok(batch.guards)
+    }
+
     /// # Errors
     /// When the store cannot read.
     pub fn restore_filter(
@@ -149,9 +160,8 @@ impl RestoreFilter {
         Ok(barred.into_iter().chain(self.deletions.clone()).collect())
     }
 
-    /// What has stayed withdrawn, and the users who must be erased again. The filter has missed what was withdrawn during the restore.
-    pub fn finish(mut self, afterwards: &Withdrawals) -> (KeptWithdrawals, BTreeSet<UserId>) {
-        self.kept.are_complete &= afterwards.entries == self.withdrawals.entries;
+    /// What has stayed withdrawn, and the users who must be erased again.
+    pub fn finish(self) -> (KeptWithdrawals, BTreeSet<UserId>) {
         (self.kept, self.withdrawals.erased)
     }
 }

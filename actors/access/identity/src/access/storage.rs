@@ -328,6 +328,12 @@ impl AccessTrees {
             .ok_or(AccessError::NotFound { id })
     }
 
+    /// Guards the records that a revocation, deactivation or erasure would change.
+    pub fn guard_withdrawals(&self, batch: &mut RecordBatch) -> Result<(), StoreError> {
+        self.keys.guard_all_into(batch)?;
+        self.directory.guard_withdrawals(batch)
+    }
+
     /// The record of a key. The batch fails if the key is revoked, rotated or restored meanwhile.
     pub fn read_key(&self, batch: &mut RecordBatch, id: KeyId) -> Result<Option<KeyRecord>, StoreError> {
         let id = id.to_string();

@@ -15,13 +15,7 @@ use crate::erasure::{self, user_of_pseudonym};
 
 /// An entry gets its time before it is written, and from the clock of any node.
 const TIME_TOLERANCE: Duration = Duration::from_secs(60);
-const ACTIONS: [&str; 5] = [
-    "key.revoke",
-    "key.rotate",
-    "user.deactivate",
-    "user.remove",
-    "person.erase",
-];
+const ACTIONS: [&str; 4] = ["key.revoke", "key.rotate", "user.remove", "person.erase"];
 
 #[derive(Debug, Default)]
 pub struct Withdrawals {
@@ -30,8 +24,6 @@ pub struct Withdrawals {
     pub removed_deactivated: HashSet<UserId>,
     /// Whether the chain reaches back to the backup.
     pub are_complete: bool,
-    /// The number of their entries in the chain.
-    pub entries: usize,
     key_ids: HashSet<KeyId>,
     /// The time of the last entry that has only the key's name: a rotation, or a revocation by release 0.4.
     key_names: HashMap<String, Timestamp>,
@@ -64,7 +56,6 @@ impl Withdrawals {
             {
                 continue;
             }
-            found.entries += 1;
             let person = event.person.as_ref().map(|person| person.id);
             if !event.action.starts_with("key.") {
                 // Without tolerance: an erasure cannot be undone, and the same account may have returned since.

@@ -279,6 +279,18 @@ where
         })
     }
 
+    /// Makes the batch fail if one of the present records changes.
+    ///
+    /// # Errors
+    /// When the engine cannot read.
+    pub fn guard_all_into(&self, batch: &mut RecordBatch) -> Result<(), StoreError> {
+        for record in self.scan_versioned("") {
+            let (key, known) = record?;
+            self.guard_into(batch, &key, Some(known.version));
+        }
+        Ok(())
+    }
+
     /// As [`scan_prefix`](Self::scan_prefix), with the records' versions.
     pub fn scan_versioned(
         &self,

@@ -214,7 +214,7 @@ impl Call {
         updated
     }
 
-    /// Applies a change, and reports the members that it has skipped.
+    /// Applies a change, and reports the parts that have no effect.
     async fn write(&self, change: Provision) -> Result<Provisioned, AccessError> {
         let mut skipped: BTreeSet<String> = change.members.iter().cloned().collect();
         let written = self
@@ -237,6 +237,16 @@ impl Call {
                 "The group {group} lacks members that are not provisioned users, such as nested groups: {members}"
             );
             self.state.scim_reports.add(&text);
+        }
+        if written.attributes.get("active") == Some(&true.into())
+            && let Ok(id) = written.id.parse()
+            && let Some(user) = self.state.access.policy().load().user(id)
+            && user.is_deactivated
+        {
+            self.state.scim_reports.add(&format!(
+                "The user {} is active at the provider, but stays deactivated until an administrator activates the user in Troupe",
+                user.name
+            ));
         }
         Ok(written)
     }

@@ -277,6 +277,18 @@ impl DirectoryTrees {
         self.barred.contains(&account.to_string())
     }
 
+    pub fn guard_withdrawals(&self, batch: &mut RecordBatch) -> Result<(), StoreError> {
+        self.users.guard_all_into(batch)?;
+        for user in self.all_users() {
+            for account in user?.account_ids() {
+                if !self.is_barred(account)? {
+                    self.barred.guard_into(batch, &account.to_string(), None);
+                }
+            }
+        }
+        self.provisioned.guard_withdrawals(batch)
+    }
+
     /// The records of all barred accounts, by tree and key.
     pub fn barred_records(&self) -> Result<Vec<(String, String)>, StoreError> {
         self.barred

@@ -194,6 +194,18 @@ impl ProvisionedTrees {
         self.records.put_into(batch, &deleted_key(record.id), &record)
     }
 
+    pub fn guard_withdrawals(&self, batch: &mut RecordBatch) -> Result<(), StoreError> {
+        for record in self.records.scan_versioned("user/") {
+            let (key, known) = record?;
+            self.records.guard_into(batch, &key, Some(known.version));
+            let deletion = deleted_key(known.value.id);
+            if !self.records.contains(&deletion)? {
+                self.records.guard_into(batch, &deletion, None);
+            }
+        }
+        Ok(())
+    }
+
     /// A record of a backup, with the provider's later deactivation of its user, which the provider can then lift. `None` after a deletion.
     pub fn restored(&self, change: RecordChange) -> Result<Option<RecordChange>, String> {
         let present = |key: &str| self.records.get(key).map_err(|error| error.to_string());
