@@ -11,7 +11,7 @@ SOURCE_FILE = {".rs", ".c", ".h", ".cc", ".go", ".py", ".html"}
 
 def third_party(root: Path) -> bytes:
     """Names, versions and sources of all libraries, then each licence text once."""
-    crates = sorted(_crates(root), key=lambda crate: (crate["name"], crate["version"]))
+    crates = sorted(linked_crates(root), key=lambda crate: (crate["name"], crate["version"]))
     texts: dict[str, tuple[str, list[str]]] = {}
     for crate in crates:
         folder = Path(crate["manifest_path"]).parent
@@ -37,7 +37,7 @@ def third_party(root: Path) -> bytes:
     return ("\n".join(parts) + "\n").encode()
 
 
-def _crates(root: Path) -> list[dict]:
+def linked_crates(root: Path) -> list[dict]:
     """All crates from registries that are linked into the program."""
     host = re.search(r"^host: (.+)$", _run(root, "rustc", "-vV"), re.MULTILINE)[1]
     metadata = json.loads(_run(root, "cargo", "metadata", "--format-version=1", "--locked", f"--filter-platform={host}"))
