@@ -48,6 +48,10 @@ pub struct GuardDefinition {
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     #[cfg_attr(test, ts(as = "Option<bool>"))]
     pub hold_changed_tools: bool,
+    /// With `hold_changed_tools`: also hold the tools that a server adds or renames after its first list.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    #[cfg_attr(test, ts(as = "Option<bool>", optional))]
+    pub hold_new_tools: bool,
 }
 
 /// Part of a call that a guard checks.
@@ -181,7 +185,7 @@ pub struct ToolChange {
     pub server: ServerName,
     /// The tool, by its name at the server.
     pub tool: String,
-    /// The accepted definition: title, description, schemas and annotations.
+    /// The accepted definition: title, description, schemas and annotations. Empty for a new tool.
     #[cfg_attr(test, ts(as = "crate::raw_json::RawJson"))]
     #[schema(value_type = Object)]
     pub accepted: Value,

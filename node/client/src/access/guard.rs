@@ -86,7 +86,7 @@ pub struct SetArgs {
     ///
     /// The link works at every node for 50 minutes, while one of the two nodes with the result runs. The covered tools are
     /// listed without `outputSchema`, so connected clients must list the tools again. Structured results of built-in tools
-    /// stay whole.
+    /// stay whole; other shortened results have no `structuredContent`. Only the caller can read the link.
     #[arg(
         long,
         value_name = "BYTES",
@@ -101,11 +101,27 @@ pub struct SetArgs {
     /// itself, not a virtual server.
     #[arg(long, group = "what", help_heading = "Large results and changed tools")]
     hold_changed_tools: bool,
+    /// With --hold-changed-tools: also block the tools that a server adds or renames after its first list.
+    /// --hold-new-tools=false ends that.
+    #[arg(
+        long,
+        value_name = "BOOL",
+        num_args = 0..=1,
+        require_equals = true,
+        default_missing_value = "true",
+        requires = "hold_changed_tools",
+        help_heading = "Large results and changed tools"
+    )]
+    hold_new_tools: Option<bool>,
     /// Send each call to this URL. The response can change or refuse the call.
     ///
     /// The events are `call.request` and `call.result`, or `approval.pending` with `--place approvals`. An empty response
     /// lets the call continue, or leaves an approval to a person. The webhook receives no data that another guard masks, and
     /// no calls that rules or limits refuse.
+    ///
+    /// The response `{"action": "allow"}` lets the call continue. `{"action": "change", "arguments": {…}}` replaces the arguments,
+    /// which the rules then check; after the call, send `"result"`. `{"action": "refuse", "reason": "…"}` refuses the call or
+    /// withholds its result. For an approval, the actions are `approve` and `reject`.
     #[arg(long, value_name = "URL", group = "what", help_heading = "Webhook")]
     webhook: Option<String>,
     /// Name of the secret that signs requests to the webhook; see `troupe secret` [default: no signature].
@@ -248,6 +264,7 @@ fn definition(args: SetArgs, known: Option<GuardDefinition>) -> Result<GuardDefi
             find: args.find,
             keep_results_over_bytes: args.keep_results_over,
             hold_changed_tools: args.hold_changed_tools,
+            hold_new_tools: args.hold_changed_tools && args.hold_new_tools.unwrap_or(before.hold_new_tools),
         };
     }
     if let Some(action) = args.action {
@@ -338,6 +355,9 @@ fn does(definition: &GuardDefinition) -> String {
     }
     if let Some(bytes) = definition.keep_results_over_bytes {
         return format!("shortens results over {bytes} bytes");
+    }
+    if definition.hold_new_tools {
+        return "blocks changed and new tools".to_owned();
     }
     if definition.hold_changed_tools {
         return "blocks changed tools".to_owned();

@@ -38,13 +38,7 @@ impl GuardsContext {
         let mut batch = RecordBatch::default();
         for tool in tools {
             let key = key_of(server, &tool.name);
-            let record = ToolRecord {
-                server: server.clone(),
-                tool: tool.name.clone(),
-                accepted: Definition::of_tool(&tool.raw),
-                former: None,
-                changed: None,
-            };
+            let record = ToolRecord::new(server, &tool.name, Definition::of_tool(&tool.raw));
             if self.trees.tools.get(&key)?.as_ref() != Some(&record) {
                 self.trees.tools.put_into(&mut batch, &key, &record)?;
             }

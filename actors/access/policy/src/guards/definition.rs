@@ -56,6 +56,12 @@ pub fn check(name: &str, definition: &GuardDefinition) -> Result<(), GuardError>
     if !has_places && !definition.places.is_empty() {
         return invalid("places", "can only be set together with `find` or `webhook`");
     }
+    if definition.hold_new_tools && !definition.hold_changed_tools {
+        return invalid(
+            "hold_new_tools",
+            "can only be set together with `hold_changed_tools`",
+        );
+    }
     if definition.hold_changed_tools && !definition.tools.is_empty() {
         return invalid(
             "tools",

@@ -173,7 +173,8 @@ impl GuardsHandle {
         if !view.holds_tools_of(server) {
             return page;
         }
-        let without = definitions::page_without_held(result, server, &view.accepted);
+        let without =
+            definitions::page_without_held(result, server, &view.accepted, view.holds_new_tools_of(server));
         without.map_or(page, RawReply::Result)
     }
 
@@ -203,9 +204,14 @@ impl GuardsHandle {
         let Some(definition) = definition.filter(|_| !compared.held.contains(tool)) else {
             return compared.held.contains(tool);
         };
+        let tools = if compared.holds_new {
+            Arc::clone(&compared.news)
+        } else {
+            Arc::new(BTreeMap::from([(tool.to_owned(), definition.clone())]))
+        };
         let seen = SeenTools {
             server: server.clone(),
-            tools: Arc::new(BTreeMap::from([(tool.to_owned(), definition.clone())])),
+            tools,
         };
         if let Err(error) = self.context.note_tools(&seen).await {
             tracing::debug!(%server, tool, %error, "cannot store the definition of a tool yet");
@@ -221,7 +227,10 @@ impl GuardsHandle {
         if !view.holds_tools_of(server) {
             return None;
         }
-        let (compared, is_new) = self.context.compared.get(server, given, &view.accepted);
+        let (compared, is_new) =
+            self.context
+                .compared
+                .get(server, given, &view.accepted, view.holds_new_tools_of(server));
         if is_new && !compared.news.is_empty() {
             let seen = SeenTools {
                 server: server.clone(),

@@ -46,9 +46,9 @@ pub use webhook::webhook_request;
 use crate::kept::KeptHandle;
 use definitions::{ComparedLists, ToolRecord, key_of};
 use storage::{GuardTrees, View};
-use troupe_runtime::{Actor, ActorError, ActorPath, ChildSpec, Context, Deadline, Mailbox, System};
+use troupe_runtime::{Actor, ActorError, ActorPath, ChildSpec, Context, Mailbox, System};
 use troupe_secrets::vault::VaultHandle;
-use troupe_store::replicated::{WRITE_WITHIN, nudge};
+use troupe_store::replicated::nudge;
 use troupe_store::{RecordBatch, Store, StoreError, TreeChange, TreeFeed, WriteError};
 
 /// The most guards.
@@ -196,20 +196,30 @@ impl GuardsContext {
     /// Records definitions that a node has seen: the first one of a tool as accepted, others as changes.
     async fn note_tools(&self, seen: &SeenTools) -> Result<(), WriteError> {
         let tools: Vec<_> = seen.tools.iter().collect();
-        for tools in tools.chunks(TOOLS_AT_ONCE_MAX) {
+        let holds_new = self.view.load().holds_new_tools_of(&seen.server);
+        let is_first_list = self
+            .trees
+            .tools
+            .keys_with_prefix(&format!("{}/", seen.server))
+            .next()
+            .is_none();
+        // The rest of a first list that is stored in part would count as new.
+        let at_once = if holds_new && is_first_list {
+            usize::MAX
+        } else {
+            TOOLS_AT_ONCE_MAX
+        };
+        for tools in tools.chunks(at_once) {
             let mut batch = RecordBatch::default();
             for (tool, definition) in tools {
                 let key = key_of(&seen.server, tool);
                 let known = self.trees.tools.get_versioned(&key)?;
                 let version = known.as_ref().map(|known| known.version);
                 let record = match known.map(|known| known.value) {
-                    None => ToolRecord {
-                        server: seen.server.clone(),
-                        tool: (*tool).clone(),
-                        accepted: (*definition).clone(),
-                        former: None,
-                        changed: None,
-                    },
+                    None if holds_new && !is_first_list => {
+                        ToolRecord::new(&seen.server, tool, (*definition).clone()).held(crate::now())
+                    }
+                    None => ToolRecord::new(&seen.server, tool, (*definition).clone()),
                     Some(record) => {
                         let latest = record.changed.as_ref().map(|(changed, _)| &changed.digest);
                         let is_known = latest.unwrap_or(&record.accepted.digest) == &definition.digest;
@@ -227,8 +237,7 @@ impl GuardsContext {
                 self.trees.tools.put_into(&mut batch, &key, &record)?;
             }
             if !batch.is_empty() {
-                let deadline = Deadline::within(WRITE_WITHIN);
-                self.trees.store.write_records(batch, deadline).await?;
+                self.trees.store.write_whole(batch).await?;
             }
         }
         Ok(())

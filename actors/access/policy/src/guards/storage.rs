@@ -172,6 +172,14 @@ impl View {
         guards.any(|guard| definition::holds_tools_of(&guard.definition, server))
     }
 
+    /// Whether new tools of a server are held.
+    pub fn holds_new_tools_of(&self, server: &ServerName) -> bool {
+        let mut guards = self.guards.values();
+        guards.any(|guard| {
+            guard.definition.hold_new_tools && definition::holds_tools_of(&guard.definition, server)
+        })
+    }
+
     /// The number of held tools of each server.
     pub fn held(&self) -> BTreeMap<ServerName, u32> {
         let held = self
