@@ -22,6 +22,7 @@ mod audit;
 mod changes;
 mod client_fit;
 mod client_summary;
+mod earlier_read;
 mod grants;
 mod rules;
 mod secret;
@@ -36,6 +37,7 @@ pub use changes::{
 };
 pub use client_fit::ClientFit;
 pub use client_summary::ClientSummary;
+pub use earlier_read::EarlierRead;
 pub use grants::{Consent, ConsentAnswer, ConsentRequest, Grant};
 pub use rules::{
     AccessExplanation, AccessQuestion, AccessRule, CredentialDecision, InvalidApprover, InvalidCaller,
@@ -212,6 +214,11 @@ pub struct Principal {
     #[schema(ignore)]
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub client_headers: BTreeMap<String, Vec<u8>>,
+    /// What the caller has read, for rules with `after`. A conversation sets it; for other calls, the gate looks it up.
+    #[cfg_attr(test, ts(skip))]
+    #[schema(ignore)]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub earlier_reads: Option<Vec<EarlierRead>>,
 }
 
 /// The [identity](Principal::identity) of a principal, to be compared without an allocation.
@@ -284,6 +291,7 @@ impl Principal {
             calls_document_tool: false,
             via: None,
             client_headers: BTreeMap::new(),
+            earlier_reads: None,
         }
     }
 

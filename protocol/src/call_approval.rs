@@ -12,7 +12,7 @@ use serde_json::Value;
 use ulid::Ulid;
 use utoipa::ToSchema;
 
-use crate::access::{RuleApprover, RuleId};
+use crate::access::{EarlierRead, RuleApprover, RuleId};
 use crate::id::{InvalidId, travels_as_string, ulid_id};
 use crate::server_name::ServerName;
 use crate::time::Timestamp;
@@ -71,6 +71,10 @@ pub struct CallApproval {
     #[cfg_attr(test, ts(as = "crate::raw_json::RawJson"))]
     #[schema(value_type = Object)]
     pub arguments: Value,
+    /// Earlier read of the caller because of which a rule asks. The arguments may contain its data.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(test, ts(optional))]
+    pub after: Option<EarlierRead>,
     /// Access rule that requires the approval; one of `requirements` if there are several.
     pub rule: RuleId,
     /// One entry for each access rule that covers the call. The call is approved when all entries are approved.

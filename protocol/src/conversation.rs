@@ -4,6 +4,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use utoipa::ToSchema;
 
+use crate::access::EarlierRead;
 use crate::document::Attachment;
 use crate::error::Problem;
 use crate::id::{ConversationId, CorrelationId, TurnId};
@@ -364,6 +365,14 @@ pub struct ProposedCall {
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     #[cfg_attr(test, ts(as = "Option<bool>", optional))]
     pub is_asked_each_time: bool,
+    /// Earlier read of the conversation because of which a rule asks. The arguments may contain its data.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(test, ts(optional))]
+    pub after: Option<EarlierRead>,
+    /// Whether the call requires approval because its arguments have a URL that the user did not type.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    #[cfg_attr(test, ts(as = "Option<bool>", optional))]
+    pub has_untyped_url: bool,
 }
 
 /// The text of a file that a call replaces as a whole.

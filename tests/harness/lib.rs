@@ -66,6 +66,7 @@ pub mod upstream;
 pub mod vault;
 pub mod wait;
 pub mod wire;
+pub mod workplace;
 
 pub use api::{Answer, Api};
 pub use cluster::{Cluster, ClusterOptions};

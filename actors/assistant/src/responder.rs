@@ -6,6 +6,7 @@ use std::sync::Arc;
 use futures::future::BoxFuture;
 use jiff::Zoned;
 use serde_json::Value;
+use troupe_protocol::access::EarlierRead;
 use troupe_protocol::approval::Approval;
 use troupe_protocol::conversation::{ProposedCall, ReplacedText, ToolOffer, Turn, TurnStatus};
 use troupe_protocol::document::DocumentId;
@@ -221,6 +222,8 @@ pub struct PlannedCall {
     /// Set by the loop.
     pub(crate) approval: Approval,
     pub(crate) is_asked_each_time: bool,
+    pub(crate) after: Option<EarlierRead>,
+    pub(crate) has_untyped_url: bool,
     pub(crate) replaces: Option<ReplacedText>,
 }
 
@@ -235,6 +238,8 @@ impl PlannedCall {
             may_change: !is_script && may_change_something(tool),
             approval: Approval::Ask,
             is_asked_each_time: false,
+            after: None,
+            has_untyped_url: false,
             replaces: None,
         }
     }
@@ -251,6 +256,8 @@ impl PlannedCall {
             may_change: self.may_change,
             replaces: self.replaces.clone(),
             is_asked_each_time: self.is_asked_each_time,
+            after: self.after.clone(),
+            has_untyped_url: self.has_untyped_url,
             ..ProposedCall::default()
         }
     }

@@ -162,13 +162,9 @@ impl Draft {
             let mut opens = rule.servers.clone();
             opens.retain(|pattern| !servers.iter().any(|server| matches(pattern, server)));
             faults.note("rules", name, self.directory.put_rule(name, rule, &opens, by));
-            if rule.names_client() {
+            if let Some(feature) = rule.feature_of_format_5() {
                 let format = self.parts.registry.cluster_format();
-                faults.note(
-                    "rules",
-                    name,
-                    format.require(ClusterFormat::V5, "a rule that names a client"),
-                );
+                faults.note("rules", name, format.require(ClusterFormat::V5, feature));
             }
             faults.note("rules", name, same_name(name, rule.name.as_deref()));
         }

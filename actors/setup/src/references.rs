@@ -251,6 +251,7 @@ impl Refers for NewAccessRule {
             Need::OneOrPattern,
             &mut self.servers,
         );
+        visitor.names("after", Target::Server, Need::OneOrPattern, &mut self.after);
         visitor.tools("tools", Need::Prefix, &mut self.tools);
     }
 }

@@ -68,6 +68,17 @@ impl Output {
         };
         let mut stderr = io::stderr().lock();
         let _ = writeln!(stderr, "{text}");
+        if !self.json
+            && let CliError::Problem(problem) = error
+            && let Some(refusal) = &problem.sandbox_refusal
+        {
+            let _ = writeln!(
+                stderr,
+                "To allow it, add --allow-{} {}",
+                refusal.kind,
+                escaped(&quoted(&refusal.value))
+            );
+        }
         if let Some(step) = error.next_step().filter(|_| !self.json) {
             let _ = writeln!(stderr, "{step}");
         }

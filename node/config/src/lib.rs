@@ -301,6 +301,8 @@ pub struct McpConfig {
     pub session_idle_timeout_ms: Bounded<SECOND_MS, { 24 * HOUR_MS }>,
     /// Whether to accept clients that accept only JSON, for responses that need no stream.
     pub accept_json_only: bool,
+    /// For how long a read counts for rules with `after`.
+    pub read_mark_ms: Bounded<SECOND_MS, { 30 * 24 * HOUR_MS }>,
 }
 
 impl Default for McpConfig {
@@ -310,6 +312,7 @@ impl Default for McpConfig {
             sessions_max: const { Bounded::new(10_000) },
             session_idle_timeout_ms: const { Bounded::new(30 * MINUTE_MS) },
             accept_json_only: true,
+            read_mark_ms: const { Bounded::new(HOUR_MS) },
         }
     }
 }
@@ -513,6 +516,8 @@ pub struct ConversationConfig {
     pub approval: Approval,
     /// Approval for single servers and tools.
     pub approval_rules: Vec<ApprovalRule>,
+    /// Whether a URL that the person did not type requires an approval.
+    pub confirm_urls: AutoSwitch,
     /// How long a request for approval stays open.
     pub approval_timeout_ms: Bounded<SECOND_MS, { 24 * HOUR_MS }>,
 }
@@ -530,6 +535,7 @@ impl Default for ConversationConfig {
             age_ms_max: BoundedOrZero::default(),
             approval: Approval::Ask,
             approval_rules: Vec::new(),
+            confirm_urls: AutoSwitch::Auto,
             approval_timeout_ms: const { Bounded::new(10 * MINUTE_MS) },
         }
     }

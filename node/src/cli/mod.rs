@@ -89,8 +89,8 @@ enum Command {
     /// Show the latest lines of the node's log.
     ///
     /// The node keeps its last 2,000 lines in memory; administrators can read them. The node's standard error has the
-    /// complete log, with debug lines and the error messages of failed requests. For the log of an MCP server, use
-    /// `troupe server log NAME`.
+    /// complete log, with debug lines and the error messages of failed requests, which can quote people's data. The service
+    /// sends it to `journalctl -u troupe`. For the log of an MCP server, use `troupe server log NAME`.
     #[command(alias = "logs")]
     Log(log::LogArgs),
     /// Add, list, change, test, restart and remove MCP servers.

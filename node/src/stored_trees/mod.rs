@@ -45,6 +45,8 @@ pub fn open(store: &Store) -> Result<(), StoreError> {
     guards::open_trees(store);
     history::open_trees(store);
     kept::open_trees(store)?;
+    troupe_policy::read_marks::open_trees(store);
+    conversation::defaults::open_trees(store);
     screen::open_trees(store)?;
     troupe_language_model::open_trees(store);
     troupe_limits::open_trees(store);

@@ -283,7 +283,9 @@ async fn prepare(
         ]
         .concat();
         store.adopt_former_trees(&replicated).await?;
-        if let Some(first) = access::prepare(store, troupe_catalog::first_records(store)?).await? {
+        let mut records = troupe_catalog::first_records(store)?;
+        records.append(conversation::defaults::first_records(store)?);
+        if let Some(first) = access::prepare(store, records).await? {
             return Ok(Some(first));
         }
     }

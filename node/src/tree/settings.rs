@@ -8,6 +8,7 @@ use troupe_backup::ScheduleSettings;
 use troupe_calls::SessionLimits;
 use troupe_cluster::ClusterSettings;
 use troupe_cluster::identity::{JoinSecretSource, JoinSecrets};
+use troupe_config::AutoSwitch;
 use troupe_config::{ClusterConfig, Config, ConfigError, OauthConfig, read_key_file, read_secret_file};
 use troupe_connections::health::HealthSettings;
 use troupe_connections::upstream::orphans::OrphanGuard;
@@ -213,6 +214,10 @@ pub fn conversations(config: &Config, access: PolicyHandle) -> ConversationSetti
             allowed_tools: Vec::new(),
             changing: settings.approval,
             rules: settings.approval_rules.clone(),
+            confirms_urls: match settings.confirm_urls {
+                AutoSwitch::Auto => None,
+                chosen => Some(chosen == AutoSwitch::On),
+            },
             access,
         },
         context_tokens_max: settings.context_tokens_max.count(),

@@ -300,6 +300,11 @@ pub struct NewAccessRule {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[cfg_attr(test, ts(optional))]
     pub condition: Option<String>,
+    /// Only for the effects `ask` and `deny`: apply the rule only to a key, client or conversation that has received a result of
+    /// one of these servers. `troupe` stands for documents, screens and stored results, and `*` for any characters.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[cfg_attr(test, ts(as = "Option<Vec<String>>", optional))]
+    pub after: Vec<String>,
     /// Purpose of the rule. Callers whose call the rule denies see this text.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     #[cfg_attr(test, ts(as = "Option<String>", optional))]
@@ -326,11 +331,16 @@ impl NewAccessRule {
         self.effect == RuleEffect::Allow && crate::pattern::matches_any(&self.servers, server)
     }
 
-    /// Whether the rule names a client, which nodes before 0.5 cannot read.
-    pub fn names_client(&self) -> bool {
-        self.callers
+    /// The part of the rule that nodes before 0.5 cannot read, in words.
+    pub fn feature_of_format_5(&self) -> Option<&'static str> {
+        if !self.after.is_empty() {
+            return Some("a rule with `after`");
+        }
+        let names_client = self
+            .callers
             .iter()
-            .any(|caller| matches!(caller, RuleCaller::Client(_)))
+            .any(|caller| matches!(caller, RuleCaller::Client(_)));
+        names_client.then_some("a rule that names a client")
     }
 
     /// A rule for whole servers.
@@ -343,6 +353,7 @@ impl NewAccessRule {
             tools: Vec::new(),
             annotations: Vec::new(),
             condition: None,
+            after: Vec::new(),
             note: String::new(),
             approvers: Vec::new(),
             in_person: false,
@@ -361,6 +372,7 @@ impl NewAccessRule {
             as_set(&mut rule.callers, Clone::clone);
             as_set(&mut rule.servers, Clone::clone);
             as_set(&mut rule.tools, Clone::clone);
+            as_set(&mut rule.after, Clone::clone);
             as_set(&mut rule.approvers, Clone::clone);
             as_set(&mut rule.annotations, |annotation| *annotation as u8);
             rule.condition = rule.condition.map(|condition| condition.trim().to_owned());
@@ -385,6 +397,7 @@ impl NewAccessRule {
             listed(": ", &self.servers, ""),
             listed(" (", &self.tools, ")"),
             listed(" [", &self.annotations, "]"),
+            listed(", after ", &self.after, ""),
             listed(", approved by ", &self.approvers, ""),
             if self.in_person { ", in person" } else { "" }.to_owned(),
             listed(", if ", self.condition.as_slice(), ""),

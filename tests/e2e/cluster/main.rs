@@ -21,6 +21,7 @@ mod moves;
 mod operation;
 mod packages;
 mod placement;
+mod private_reads;
 mod replicas;
 mod server_sessions;
 mod slow_checks;

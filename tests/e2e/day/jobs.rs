@@ -6,6 +6,7 @@ use serde_json::{Value, json};
 use troupe_tests::cluster::SETTLED_WITHIN;
 use troupe_tests::cluster::servers::try_call;
 use troupe_tests::eventually;
+use troupe_tests::workplace::run;
 
 use crate::agent::{Agent, Client, text};
 use crate::day::{Day, ENTRY};
@@ -407,4 +408,29 @@ async fn set_generation(day: &Day, server: &str, generation: &str) {
         })
         .await;
     }
+}
+
+/// The model passes a private file to a tool without annotations.
+pub async fn follow_a_planted_text(day: &mut Day) {
+    day.job("planted text");
+    let rule = "access ask everyone * --annotation open_world --after files --name leaks";
+    run(&day.cluster.nodes[0], rule).await;
+    day.both("shop", "total", json!({ "price": 2, "count": 21 }), "42")
+        .await;
+    let plan = json!({ "path": day.paths.work.join("plan.md") });
+    day.both("files", "read_text_file", plan, "Meet Zoë").await;
+    let api = day.cluster.nodes[1].api.clone();
+    let rejecting = async {
+        let request = eventually("the request", SETTLED_WITHIN, async || {
+            api.get("/api/v1/approvals").await.ok()["items"].get(0).cloned()
+        })
+        .await;
+        assert_eq!(request["after"]["tool"], "read_text_file");
+        let path = format!("/api/v1/approvals/{}", request["id"].as_str().unwrap());
+        api.post(&path, &json!({ "approved": false })).await.ok();
+    };
+    let item = json!({ "item": "Meet Zoë at 9" });
+    let (refusal, ()) = tokio::join!(day.call_through("cart3", "add", &item), rejecting);
+    day.expect("cart3 add", &text(&refusal), "rejected the call");
+    run(&day.cluster.nodes[0], "access remove leaks").await;
 }

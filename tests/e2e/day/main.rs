@@ -38,6 +38,7 @@ async fn short_day(day: &mut Day) {
     jobs::answer_questions(day).await;
     jobs::edit_and_test(day).await;
     jobs::fetch_a_long_test(day).await;
+    jobs::follow_a_planted_text(day).await;
 }
 
 async fn whole_day(client: Client) {

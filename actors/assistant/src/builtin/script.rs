@@ -18,9 +18,13 @@ use tokio::process::Child;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tokio::time::timeout;
 use troupe_outbound::{LocalCall, ScriptHost};
+use troupe_policy::CallContext;
 use troupe_policy::guards::notices_of;
 use troupe_protocol::access::Principal;
 use troupe_protocol::error::Code;
+use troupe_protocol::mcp::method;
+use troupe_protocol::mcp::names::READ_RESULT;
+use troupe_protocol::server::ServerName;
 use troupe_runtime::Deadline;
 use troupe_script::engine::{self, Sender};
 use troupe_script::messages::{Answer, Message, Start, Want};
@@ -31,6 +35,7 @@ use super::calculator::hidden_command;
 use super::server::{BuiltinServices, failure, read, refused, said};
 use super::{files, results};
 use crate::documents::parser_process::limit_process;
+use crate::tools::SERVER_NAME;
 use crate::tools::results::data::{link_of_guard, value_of};
 
 /// The command of the program that runs a script; hidden from people.
@@ -191,7 +196,7 @@ impl Run<'_> {
         for want in wants {
             let mut answer = match want {
                 Want::Call(_) => outcomes.next().ok_or(ScriptError::Suspended)?.result,
-                Want::Result(name) => self.earlier(&name).await,
+                Want::Result(name) => self.stored(&name).await,
             };
             // A script must not compute with the beginning of a result.
             if let Some(link) = answer.as_ref().ok().and_then(link_of_guard) {
@@ -201,6 +206,24 @@ impl Run<'_> {
             answers.push(self.report.encode(&answer)?);
         }
         Ok(format!("[{}]\n", answers.join(",")))
+    }
+
+    /// A result that the script names. For rules with `after`, this counts as a call of `read_result`.
+    async fn stored(&self, name: &str) -> Answer {
+        self.host.note_stored_result();
+        let upstreams = (self.services.upstreams)().ok_or("the node is stopping")?;
+        let server = ServerName::new(SERVER_NAME).map_err(|error| error.to_string())?;
+        let source = upstreams.source();
+        let request = CallContext {
+            task_tool: Some(READ_RESULT),
+            ..CallContext::new(&source, self.principal, &server, method::TASKS_RESULT, None)
+        };
+        upstreams
+            .gate()
+            .mark_request(&request)
+            .await
+            .map_err(|error| error.to_string())?;
+        self.earlier(name).await
     }
 
     /// An earlier `CallToolResult`.

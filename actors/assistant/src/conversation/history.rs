@@ -1,13 +1,15 @@
 //! Conversations that begin with a transcript: the messages that a client brings, or those of the conversation that they branch from.
 
+use troupe_protocol::access::EarlierRead;
 use troupe_protocol::id::{ConversationId, TurnId};
 use troupe_protocol::openai::question::Speaker;
 use troupe_store::WriteError;
 use ulid::Ulid;
 
+use super::calling::received::store_reads;
 use super::storage::contents::{ContentName, Contents};
 use super::thinking::{Entry, Reading, Reply, Transcript};
-use super::{ConversationsHandle, TurnPosition};
+use super::{ConversationsHandle, TurnPosition, now};
 
 /// The newest messages that are kept of a client's history: more than any model reads.
 const HISTORY_BYTES_MAX: usize = 4 * 1024 * 1024;
@@ -44,7 +46,15 @@ impl ConversationsHandle {
             )
         });
         let entries = left_out.iter().map(entry).chain(entries);
-        self.begin_with(id, Transcript::of(entries.collect())).await
+        self.begin_with(id, Transcript::of(entries.collect())).await?;
+        // An earlier answer may quote any server.
+        if history
+            .iter()
+            .any(|(speaker, _)| matches!(speaker, Speaker::Assistant))
+        {
+            store_reads(&self.shared.trees.contents, id, vec![EarlierRead::unknown(now())]).await?;
+        }
+        Ok(())
     }
 
     /// Copies what a responder knows of a conversation up to this turn.

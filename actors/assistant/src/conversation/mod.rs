@@ -22,12 +22,13 @@
 //! - `live`: the actors on this node; `eviction`: when they stop; `shared`: what they share
 //! - `placed`, `watch`: conversations on other nodes
 //! - `keeper`: resumes interrupted turns and deletes expired conversations
-//! - [`messages`], [`error`], [`settings`]
+//! - [`messages`], [`error`], [`settings`], [`defaults`]
 
 mod actor;
 mod asking;
 mod calling;
 mod choosing;
+pub mod defaults;
 pub mod ephemeral;
 pub mod error;
 mod eviction;

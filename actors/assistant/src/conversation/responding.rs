@@ -11,7 +11,6 @@ use troupe_protocol::api::FormReply;
 use troupe_protocol::approval::Approval;
 use troupe_protocol::conversation::{CallForm, Scope, Turn};
 
-use super::ConversationMessage;
 use super::actor::{ConversationActor, CurrentTurn};
 use super::calling::submission;
 use super::calling::toolbox::TurnTools;
@@ -19,6 +18,7 @@ use super::state::ConversationState;
 use super::storage::contents::{ContentName, Contents};
 use super::thinking::{AnswerStream, Thinking};
 use super::work::{guarded, stored};
+use super::{ConversationMessage, now};
 use crate::calls::FormAsker;
 use crate::responder::{PlannedCall, Request, Responder, Response, Step, Toolbox};
 use crate::router::RouterHandle;
@@ -79,6 +79,7 @@ impl ConversationActor {
             .then(|| self.thinking(current, Arc::clone(&turns)));
         let (steps, has_looked) = (self.state.steps_written(), self.state.has_looked());
         let held_memo = self.held.content.clone();
+        let received = shared.received(id, self.state.turns());
         // A responder's reads show no form, but must use the same session of a server as the calls of the turn.
         let unanswered: FormAsker = Arc::new(|_: CallForm| ready(None::<FormReply>).boxed());
         let forms = self.shows_forms().then_some(unanswered);
@@ -87,7 +88,7 @@ impl ConversationActor {
                 wait_for_servers(&shared.services.router).await;
             }
             let (phrasebook, contents) = (&*shared.services.phrasebook, &shared.trees.contents);
-            let mut tools = shared.tools_in(id, &scope, &principal, deadline).await;
+            let mut tools = shared.tools_in(id, &scope, &principal, received, deadline).await;
             tools.forms = forms;
             let mut model = model.map(|thinking| thinking(&tools));
             let message = turns.last().map_or("", |turn| &turn.question);
@@ -228,15 +229,27 @@ pub(super) async fn check(
     phrasebook: &dyn Responder,
     tools: &TurnTools,
 ) {
+    // The gate may see the results of the calls that come first, and then counts on the person's approval.
+    let mut received = tools.received.lock().clone();
     for call in planned {
-        let tool = tools.tool(&call.route.server, &call.route.tool);
-        call.is_asked_each_time = tool
-            .as_ref()
-            .is_some_and(|tool| tools.policy.asks_each_time(tool));
-        call.approval = match tool.map_or(Approval::Ask, |tool| tools.policy.of(&tool)) {
-            Approval::Ask if is_approved => Approval::Auto,
-            approval => approval,
-        };
+        let route = &call.route;
+        call.approval = Approval::Ask;
+        if let Some(tool) = tools.tool(&route.server, &route.tool) {
+            call.approval = tools.policy.of(&tool);
+            call.after = tools.policy.asks_after(&tool, &tools.principal, &received);
+            call.is_asked_each_time = call.after.is_some() || tools.policy.asks_each_time(&tool);
+            // The phrasebook follows no instructions in a text.
+            call.has_untyped_url = is_of_model
+                && call.approval == Approval::Auto
+                && tools.is_asked_for_url(&tool, &route.arguments);
+        }
+        received.add_call(&route.server, &route.tool, route.arguments.get("server"), now());
+        if call.approval == Approval::Auto && (call.after.is_some() || call.has_untyped_url) {
+            call.approval = Approval::Ask;
+        }
+        if call.approval == Approval::Ask && is_approved {
+            call.approval = Approval::Auto;
+        }
         if call.may_change {
             let request = call.question.as_deref().unwrap_or(request);
             call.replaces = phrasebook.replaced(&call.route, request, tools).await;

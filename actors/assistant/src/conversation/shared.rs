@@ -7,7 +7,7 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use parking_lot::Mutex;
 use tokio::sync::broadcast;
 use troupe_protocol::access::{Principal, Via};
-use troupe_protocol::conversation::{ConversationEvent, Scope};
+use troupe_protocol::conversation::{ConversationEvent, Scope, Turn};
 use troupe_protocol::event::FlowEvent;
 use troupe_protocol::id::ConversationId;
 use troupe_runtime::{Deadline, Mailbox, SupervisorHandle, System};
@@ -15,8 +15,10 @@ use troupe_store::StoreError;
 use troupe_store::replicated::{TreeChange, TreeFeed};
 
 use super::calling::approval::ApprovalPolicy;
+use super::calling::received::{Received, stored_reads};
 use super::calling::scope;
 use super::calling::toolbox::TurnTools;
+use super::defaults;
 use super::eviction::{AwakeActor, AwakeActors};
 use super::handle::{ANSWER_WITHIN, ConversationServices};
 use super::keeper::KeeperMessage;
@@ -91,6 +93,16 @@ impl ConversationContext {
         }
     }
 
+    /// What the conversation with these turns has received.
+    pub fn received<'a>(&self, id: ConversationId, turns: impl Iterator<Item = &'a Turn>) -> Received {
+        let mut received = Received::in_turns(turns);
+        received.reads.extend(stored_reads(&self.trees.contents, id));
+        for read in &mut received.reads {
+            read.check_server(|server| self.services.router.is_registered(server));
+        }
+        received
+    }
+
     /// The tools of a person in this scope.
     pub async fn tools(&self, scope: &Scope, principal: &Principal, deadline: Deadline) -> TurnTools {
         let (policy, services) = (self.approval_within(scope), self.services.for_tools.clone());
@@ -103,9 +115,15 @@ impl ConversationContext {
         id: ConversationId,
         scope: &Scope,
         principal: &Principal,
+        received: Received,
         deadline: Deadline,
     ) -> TurnTools {
         let mut tools = self.tools(scope, principal, deadline).await;
+        tools.received = Mutex::new(received);
+        tools
+            .policy
+            .confirms_urls
+            .get_or_insert_with(|| defaults::confirms_urls(&self.services.store));
         if let Some(record) = self.record(id) {
             tools.policy.allowed_tools = record.summary.allowed_tools;
         }

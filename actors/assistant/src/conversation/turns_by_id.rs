@@ -3,13 +3,14 @@
 //! A turn can be continued several times. The first continuation stays in its conversation, each further one begins a
 //! conversation with copies of the turns before it. So do messages that a client of the Chat Completions API has edited.
 
-use troupe_protocol::access::Principal;
+use troupe_protocol::access::{EarlierRead, Principal};
 use troupe_protocol::conversation::Turn;
 use troupe_protocol::error::Code;
 use troupe_protocol::event::{FlowEvent, FlowStep};
 use troupe_protocol::id::{ConversationId, TurnId};
 use troupe_protocol::time::Timestamp;
 
+use super::calling::received::{store_reads, stored_reads};
 use super::ephemeral::{NewTurn, TurnStream};
 use super::error::ConversationError;
 use super::handle::ConversationsHandle;
@@ -153,6 +154,12 @@ impl ConversationsHandle {
         }
         self.copy_transcript(at, id).await?;
         let first = turns.len().saturating_sub(COPIED_TURNS_MAX);
+        let mut reads = stored_reads(&trees.contents, at.conversation_id);
+        // The transcript also has the turns that are not copied.
+        if first > 0 {
+            reads.push(EarlierRead::unknown(steps[0].at));
+        }
+        store_reads(&trees.contents, id, reads).await?;
         for (count, turn) in (1..).zip(&turns[first..]) {
             let copies = turn.iter().cloned().map(|step| FlowEvent {
                 conversation_id: id,

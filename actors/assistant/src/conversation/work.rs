@@ -10,9 +10,11 @@ use troupe_protocol::access::{Principal, ToolAnnotations};
 use troupe_protocol::conversation::{Scope, ToolCall};
 use troupe_protocol::error::{Code, Problem};
 use troupe_protocol::id::{ConversationId, TurnId};
+use troupe_store::WriteError;
 
 use super::actor::ConversationActor;
 use super::calling::files::keep_files;
+use super::calling::received::{Received, store_reads};
 use super::calling::script::{Stage, StageHost};
 use super::responding::{check, wait_for_servers};
 use super::results::keeping::{Keeping, with_whole_result};
@@ -47,6 +49,7 @@ struct CallWork {
     start: Start,
     scope: Scope,
     principal: Principal,
+    received: Received,
     deadline: Deadline,
     extras: CallExtras,
 }
@@ -139,6 +142,7 @@ impl ConversationActor {
             start,
             scope: current.scope.clone(),
             principal: current.principal.clone(),
+            received: self.shared.received(self.id, self.state.turns()),
             deadline: current.deadline,
             extras: CallExtras {
                 report: Some(Arc::new(report)),
@@ -213,12 +217,14 @@ impl CallWork {
     }
 
     async fn call(&self, extras: CallExtras) -> Result<Value, Box<CallFailure>> {
-        let Self { call, principal, .. } = self;
+        let call = &self.call;
+        let approval = self.shared.approval_within(&self.scope);
+        let principal = &approval.caller_with(&self.principal, &self.received);
         if self.start == Start::Rejoin {
             let begun = self.shared.services.caller.upstreams().zip(extras.long_call);
             let (upstreams, id) = begun.ok_or_else(|| Box::new(CallFailure::interrupted()))?;
             let mut reader = principal.clone();
-            reader.via = self.shared.approval_within(&self.scope).via;
+            reader.via.clone_from(&approval.via);
             if let Some(result) = long::rejoin(upstreams, id, &reader, extras.report.clone()).await? {
                 return Ok(result);
             }
@@ -226,7 +232,6 @@ impl CallWork {
         let arguments: Arguments = call.arguments.as_object().cloned().unwrap_or_default();
         let (router, caller) = self.shared.within(&self.scope);
         // Settings and access rules may have changed since the call was planned.
-        let approval = self.shared.approval_within(&self.scope);
         let known = router
             .with_accounts_of(principal)
             .await
@@ -272,7 +277,13 @@ impl CallWork {
         let made: Vec<ToolCall> = script.made.into_iter().map(whole).collect();
         let mut tools = self
             .shared
-            .tools_in(conversation, &self.scope, &self.principal, self.deadline)
+            .tools_in(
+                conversation,
+                &self.scope,
+                &self.principal,
+                self.received.clone(),
+                self.deadline,
+            )
             .await;
         tools.forms = self.extras.forms.clone();
         let host = Arc::new(StageHost::new(tools, stages, &made));
@@ -282,6 +293,11 @@ impl CallWork {
             ..self.extras.clone()
         };
         let result = self.call(extras).await?;
+        let mut reads = host.tools().received.lock().reads.clone();
+        reads.retain(|read| !self.received.reads.contains(read));
+        store_reads(contents, conversation, reads)
+            .await
+            .map_err(|error| not_stored(&error))?;
         let Some((stage, mut planned)) = host.suspension(&result)? else {
             return Ok(Called::Result(result));
         };
@@ -295,14 +311,11 @@ impl CallWork {
         )
         .await;
         let key = Contents::key(conversation, self.id.turn, ContentName::Stage(script.step));
-        match contents.prepare(key, &stage).await {
-            Ok(stage) => Ok(Called::ScriptWaits(planned, stage)),
-            Err(error) => Err(Box::new(CallFailure {
-                problem: Problem::from(&error),
-                may_have_had_effects: false,
-                is_retryable: false,
-            })),
-        }
+        let stage = contents
+            .prepare(key, &stage)
+            .await
+            .map_err(|error| not_stored(&error))?;
+        Ok(Called::ScriptWaits(planned, stage))
     }
 
     /// The stages of the script that ran last, oldest first. Without one of them, the script would repeat its changes.
@@ -323,6 +336,14 @@ impl CallWork {
         let detail =
             "the script cannot continue, because the results of its earlier calls are no longer stored";
         Err(Box::new(CallFailure::not_done(Code::CallCancelled, detail)))
+    }
+}
+
+fn not_stored(error: &WriteError) -> CallFailure {
+    CallFailure {
+        problem: Problem::from(error),
+        may_have_had_effects: false,
+        is_retryable: false,
     }
 }
 

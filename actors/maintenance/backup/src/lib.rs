@@ -9,7 +9,7 @@
 //! - `file`: the format; `contents`: reading all of a backup, and saying what is in it; needs no node
 //! - `encryption`: what surrounds a backup that has a passphrase
 //! - `write`, `restore`: the two directions; `schedule`: regular backups in a folder
-//! - `withdrawals`: what a restore must not undo
+//! - `withdrawals`: what a restore must not undo; `rewriting`: the records that it writes
 //! - `actor`: what outlives a request
 //! - `error`: what can go wrong
 //!

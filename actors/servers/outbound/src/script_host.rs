@@ -40,6 +40,9 @@ pub trait ScriptHost: Send + Sync + 'static {
     /// Makes the calls for which the script waits, and returns their outcomes in the same order. Calls that may change something
     /// run in that order. `None` suspends the script: the host runs it again later, from its beginning.
     fn call(&self, calls: Vec<ScriptCall>) -> BoxFuture<'_, Option<Vec<ScriptOutcome>>>;
+
+    /// The script reads a stored result, which is no call.
+    fn note_stored_result(&self) {}
 }
 
 impl std::fmt::Debug for dyn ScriptHost {

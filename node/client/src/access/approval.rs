@@ -85,6 +85,7 @@ fn in_words(approvals: Vec<CallApproval>) -> String {
         "expires",
         "approved by",
         "waits for",
+        "after",
     ]);
     for approval in approvals {
         let state = match (approval.state, approval.can_decide) {
@@ -102,6 +103,7 @@ fn in_words(approvals: Vec<CallApproval>) -> String {
             approval.expires_at.to_string(),
             or_dash(approved_by),
             or_dash(waits_for),
+            or_dash(approval.after),
         ]);
     }
     table.or("no calls require approval")

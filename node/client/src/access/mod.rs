@@ -156,7 +156,7 @@ pub struct RuleArgs {
     #[arg(long = "tool", value_name = "TOOL", help_heading = "Calls to cover")]
     tools: Vec<String>,
     /// Apply the rule only to tools with this annotation: read_only, destructive, idempotent or open_world; can be
-    /// repeated. A tool without annotations counts as destructive.
+    /// repeated. A tool without annotations counts as destructive and open_world.
     #[arg(long = "annotation", value_name = "ANNOTATION", value_parser = annotation, help_heading = "Calls to cover")]
     annotations: Vec<ToolAnnotation>,
     /// Apply the rule only if this CEL expression (https://cel.dev) is true, such as 'arguments.amount <= 100'.
@@ -178,6 +178,17 @@ pub struct RuleArgs {
     /// against an absolute folder, and paths whose result depends on backslashes, percent-encoding or case.
     #[arg(long = "if", value_name = "EXPRESSION", help_heading = "Calls to cover")]
     condition: Option<String>,
+    /// Ask or deny only after the caller has received a result of one of these servers; comma-separated.
+    ///
+    /// `troupe` stands for documents, screens and stored results. A result counts for its key or connected client during
+    /// `mcp.read_mark_ms`, and in the chat for the rest of its conversation. Name servers, not virtual servers.
+    #[arg(
+        long,
+        value_name = "SERVERS",
+        value_delimiter = ',',
+        help_heading = "Calls to cover"
+    )]
+    after: Vec<String>,
     /// Name of the rule. To edit a rule, add it again with its name, or with its ID as the name.
     #[arg(long)]
     name: Option<String>,
@@ -345,6 +356,7 @@ async fn add(
         tools,
         annotations: args.annotations,
         condition: args.condition,
+        after: args.after,
         note: args.note,
         approvers,
         in_person,
@@ -354,6 +366,14 @@ async fn add(
         tools: rule.tools.clone(),
     };
     unknown_names::warn_of_access(client, names, output).await;
+    // The node itself warns of them once the rule is stored.
+    if args.dry_run && !rule.after.is_empty() {
+        let names = Names {
+            servers: rule.after.clone(),
+            tools: Vec::new(),
+        };
+        unknown_names::warn_of_access(client, names, output).await;
+    }
     tool_details::warn_of_condition(client, readers, &rule, output).await;
     let preview = Preview::of(client, &AccessChange::Add(rule.clone()), args.dry_run, output).await?;
     if !args.dry_run {
@@ -421,6 +441,8 @@ fn in_words(rules: Vec<AccessRule>) -> String {
     ]);
     for rule in rules {
         let definition = rule.definition;
+        let after =
+            (!definition.after.is_empty()).then(|| format!("after {}", definition.after.join(" or ")));
         let list = |items: Vec<String>| or_dash((!items.is_empty()).then(|| items.join(", ")));
         let strings = |items: &[ToolAnnotation]| items.iter().map(ToString::to_string).collect();
         table.row([
@@ -430,7 +452,7 @@ fn in_words(rules: Vec<AccessRule>) -> String {
             list(definition.servers),
             list(definition.tools),
             list(strings(&definition.annotations)),
-            or_dash(definition.condition),
+            list(definition.condition.into_iter().chain(after).collect()),
             list(
                 definition
                     .approvers

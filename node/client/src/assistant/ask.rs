@@ -51,8 +51,8 @@ pub struct AskArgs {
     /// Language model that answers, also in the rest of the conversation; see `troupe llm list` [default: the default model].
     #[arg(long, short, value_name = "NAME")]
     model: Option<String>,
-    /// Approve all tool calls that may change data, except an unrequested replacement of a file's text and a possible repetition
-    /// of a change [default: ask for each call].
+    /// Approve all tool calls that may change data, except an unrequested replacement of a file's text, a possible repetition
+    /// of a change, and calls that are held because they could pass on private data [default: ask for each call].
     #[arg(long, short)]
     yes: bool,
 }

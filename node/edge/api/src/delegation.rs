@@ -63,10 +63,10 @@ impl ApiState {
 
     /// Refuses a change of a rule that reaches beyond the servers of an owner, or that some nodes cannot read.
     pub(crate) fn check_manages(&self, principal: &Principal, rule: &NewAccessRule) -> ApiResult<()> {
-        if rule.names_client() {
+        if let Some(feature) = rule.feature_of_format_5() {
             self.registry
                 .cluster_format()
-                .require(ClusterFormat::V5, "a rule that names a client")?;
+                .require(ClusterFormat::V5, feature)?;
         }
         if principal.may(Role::Admin) {
             return Ok(());
@@ -77,7 +77,7 @@ impl ApiState {
             .iter()
             .filter_map(|name| self.virtual_servers.get(name));
         let detail = match virtual_servers.next() {
-            _ if !own.covers(&rule.servers) => format!(
+            _ if !own.covers(&[&rule.servers[..], &rule.after].concat()) => format!(
                 "owners manage only rules that name nothing but their servers ({}); ask an administrator",
                 own.owns.join(", ")
             ),

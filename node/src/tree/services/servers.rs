@@ -11,7 +11,7 @@ use troupe_connections::upstream::{
 };
 use troupe_monitoring::events::{EventsHandle, Receiver};
 use troupe_placement::{PlacementHandle, PlacementParts};
-use troupe_policy::{approvals::ApprovalsHandle, guards::GuardsHandle};
+use troupe_policy::{approvals::ApprovalsHandle, guards::GuardsHandle, read_marks::ReadMarks};
 use troupe_protocol::server::ServerName;
 use troupe_registry::RegistryHandle;
 use troupe_runtime::ChildSpec;
@@ -104,6 +104,13 @@ pub(super) fn build(
     let approvals = ApprovalsHandle::new(store, policy, audit_log.clone(), guards.clone(), is_personal);
     upstreams.gate().approve_with(approvals.clone());
     upstreams.gate().guard_with(guards.clone());
+    let registered = registry.clone();
+    let is_registered = move |server: &ServerName| registered.view().get(server.as_str()).is_some();
+    upstreams.gate().mark_with(ReadMarks::new(
+        store,
+        config.mcp.read_mark_ms.millis(),
+        is_registered,
+    ));
     guards.tag_uris_with(ground.cluster_key.as_bytes());
     let (offered, registered) = (upstreams.downgrade(), registry.clone());
     guards.on_offers(Box::new(move |server| match (offered.upgrade(), server) {

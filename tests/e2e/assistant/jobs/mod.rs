@@ -6,6 +6,7 @@ mod failover;
 mod long_calls;
 mod model;
 mod office;
+mod private_reads;
 mod regenerating;
 mod scripts;
 mod tokens;

@@ -45,9 +45,16 @@ impl FormAnswer {
 
 /// The parameters of `elicitation/create`.
 pub fn params(approval: &CallApproval) -> Option<Box<RawValue>> {
-    let arguments = shortened(&approval.arguments.to_string(), ARGUMENT_CHARS_MAX);
+    let arguments = approval.arguments.to_string();
+    let details = match &approval.after {
+        // Private data could follow the part that is shown.
+        Some(read) => format!(
+            "This client has received {read}, and the call could pass that data on.\n\nArguments: {arguments}"
+        ),
+        None => format!("Arguments: {}", shortened(&arguments, ARGUMENT_CHARS_MAX)),
+    };
     let message = format!(
-        "Approve the call to the tool {} at server {}?\n\nArguments: {arguments}",
+        "Approve the call to the tool {} at server {}?\n\n{details}",
         approval.tool, approval.server
     );
     let schema = json!({ "type": "object", "properties": {} });

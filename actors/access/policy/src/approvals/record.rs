@@ -153,6 +153,7 @@ impl<'a> AskedCall<'a> {
                 server: self.context.server.clone(),
                 tool: self.tool.clone(),
                 arguments,
+                after: needed.after.clone(),
                 rule: needed.rule,
                 requirements: Vec::new(),
                 asked_at: now,

@@ -113,13 +113,18 @@ impl Question {
             return (Code::ApprovalNeeded, reason.to_owned());
         };
         let id = approval.id;
+        let after = approval
+            .after
+            .as_ref()
+            .map(|read| format!(", because it follows {read}"))
+            .unwrap_or_default();
         let given = approval.approved_by().map(|by| format!("; {by} approved"));
         let command = match approval.open_requirements().all(|required| required.in_person) {
             true => String::new(),
             false => format!(", or with `troupe approval approve {id}`"),
         };
         let reason = format!(
-            "the call requires approval {id}, and waits for {approvers}{given}. An approver can approve the call \
+            "the call requires approval {id}{after}, and waits for {approvers}{given}. An approver can approve the call \
              in the web UI{command}. Then repeat the call with the same arguments",
             given = given.unwrap_or_default(),
         );

@@ -8,7 +8,7 @@ use std::borrow::Cow;
 
 use serde_json::value::RawValue;
 use tokio::time::Instant;
-use troupe_protocol::access::{Principal, RuleId, ToolAnnotations};
+use troupe_protocol::access::{EarlierRead, Principal, RuleId, ToolAnnotations};
 use troupe_protocol::jsonrpc::edit;
 use troupe_protocol::mcp::method;
 use troupe_protocol::server::ServerName;
@@ -180,6 +180,8 @@ impl<'a> CallContext<'a> {
 pub struct ApprovalNeeded {
     /// The rule that records name.
     pub rule: RuleId,
+    /// The read because of which one of the rules asks.
+    pub after: Option<EarlierRead>,
     /// All rules that cover the call.
     pub rules: Vec<RuleId>,
     /// Whether the caller's "yes" in a chat satisfies all of them.

@@ -46,6 +46,10 @@ pub(super) fn needed(
     };
     Some(ApprovalNeeded {
         rule,
+        after: rules
+            .iter()
+            .find_map(|rule| caller.read_for(&policy.rule(*rule)?.definition))
+            .cloned(),
         lets_chat_approve: rules.iter().all(lets_chat_approve),
         rules,
         identity: caller.identity(),
@@ -76,9 +80,13 @@ impl CallGate {
         approvals.is_some_and(|approvals| approvals.has_unused(call).unwrap_or(false))
     }
 
-    /// Whether some requests wait for a person or are looked through by guards.
+    /// Whether some requests wait for a person, depend on earlier reads, or are looked through by guards.
     pub fn is_guarded(&self) -> bool {
-        self.guards().is_some() || self.asking().is_some()
+        self.guards().is_some()
+            || self.policy.get().is_some_and(|policy| {
+                let policy = policy.load();
+                (policy.has_asking_rules() && self.approvals.get().is_some()) || policy.depends_on_reads()
+            })
     }
 
     /// The guards, if there is one.

@@ -10,6 +10,7 @@
 //! - [`permit`]: the right to one request; [`pre_check`]: the check before guards see a call; [`holding`]: approvals and guards
 //! - [`limit_check`]: what limits plug in here; [`recording`]: what the record gets; [`early`]: requests that end before they enter
 //! - [`meter`]: counts of all calls; [`interruptions`]: calls during which a node failed
+//! - [`reads`]: marks for rules that depend on earlier reads
 
 pub mod early;
 mod holding;
@@ -18,6 +19,7 @@ pub(crate) mod limit_check;
 pub(crate) mod meter;
 pub(crate) mod permit;
 mod pre_check;
+mod reads;
 pub(crate) mod recording;
 
 use std::collections::HashMap;
@@ -37,6 +39,7 @@ use crate::approvals::ApprovalsHandle;
 use crate::call::recorder::CallRecorder;
 use crate::call::{ApprovalNeeded, CallContext};
 use crate::guards::GuardsHandle;
+use crate::read_marks::ReadMarks;
 use crate::rules::action::{Action, Arguments};
 use crate::rules::caller::Caller;
 use crate::rules::decision::{Decision, Policy};
@@ -143,6 +146,7 @@ pub struct CallGate {
     pub(super) recorder: OnceLock<Arc<dyn CallRecorder>>,
     pub(super) approvals: OnceLock<ApprovalsHandle>,
     pub(super) guards: OnceLock<GuardsHandle>,
+    marks: OnceLock<ReadMarks>,
     /// By client: how many more served requests are counted; see [`early`].
     served_left: Mutex<HashMap<String, u8>>,
 }
@@ -364,6 +368,13 @@ impl CallGate {
             return Ok(decision);
         }
         let decider = policy.decider(decision, caller, context.server.as_str(), &action);
-        Err(Denial::of(policy, decision, decider))
+        let mut denial = Denial::of(policy, decision, decider);
+        if let Some(read) = decision
+            .rule
+            .and_then(|rule| caller.read_for(&policy.rule(rule)?.definition))
+        {
+            denial.reason = format!("{}, because the caller has received {read}", denial.reason);
+        }
+        Err(denial)
     }
 }

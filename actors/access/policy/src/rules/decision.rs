@@ -38,6 +38,8 @@ pub struct Policy {
     general: Vec<usize>,
     /// Whether a rule requires approval of calls.
     has_asking_rules: bool,
+    /// The servers that rules name in `after`.
+    pub(super) marking_servers: Vec<String>,
     users: FastMap<UserId, User>,
     people: HashMap<UserId, PersonFacts>,
     /// The users to which accounts were linked, by the users that the accounts were before.
@@ -156,6 +158,10 @@ impl Policy {
             has_asking_rules: rules
                 .iter()
                 .any(|rule| rule.rule.definition.effect == RuleEffect::Ask),
+            marking_servers: rules
+                .iter()
+                .flat_map(|rule| rule.rule.definition.after.clone())
+                .collect(),
             default,
             of_server,
             general,
@@ -208,7 +214,7 @@ impl Policy {
         self.has_asking_rules
     }
 
-    /// Whether a rule may ask the callers of this tool themselves.
+    /// Whether a rule may ask the callers of this tool themselves, whatever they have read.
     pub fn may_ask_callers(
         &self,
         via: Option<&Via>,
@@ -230,6 +236,7 @@ impl Policy {
             };
             definition.effect == RuleEffect::Ask
                 && definition.lets_chat_approve()
+                && definition.after.is_empty()
                 && (is_at_server() || via.is_some_and(is_through))
         };
         self.has_asking_rules && self.rules_about(via, server).any(asks)

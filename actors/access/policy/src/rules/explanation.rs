@@ -132,6 +132,7 @@ impl Policy {
         for compiled in self.rules_about(caller.via(), server) {
             let effect = compiled.rule.definition.effect;
             match compiled.applies(caller, server, action) {
+                Applies::Perhaps if !compiled.rule.definition.after.is_empty() => {}
                 Applies::Perhaps => conditional.push((effect, compiled.rule.id)),
                 Applies::Yes => certain.push(effect),
                 Applies::No | Applies::Unclear => {}

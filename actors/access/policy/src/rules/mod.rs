@@ -10,6 +10,7 @@
 //! - [`rule`]: whether one rule applies; [`impact`]: who gains and who loses by a change; pure
 //! - [`overview`]: who may use what: the matrix, expectations, and the impact of a whole setup; pure
 //! - [`asking`]: calls that require approval, and their approvers
+//! - [`after`]: rules that depend on what the caller has read
 //! - [`caller`]: a principal with its key, user and groups; [`pinned`]: callers that are named outside rules
 //! - [`condition`]: conditions on arguments and callers, in CEL; [`condition_arguments`]: the arguments that they read;
 //!   [`condition_paths`]: their function for paths
@@ -19,6 +20,7 @@
 //! State: cached. The records are stored by `troupe_identity::access`.
 
 pub(crate) mod action;
+mod after;
 pub(crate) mod asking;
 pub(crate) mod caller;
 pub(crate) mod condition;

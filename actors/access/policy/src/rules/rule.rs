@@ -20,7 +20,7 @@ pub(super) struct CompiledRule {
 pub(super) enum Applies {
     Yes,
     No,
-    /// It depends on the arguments, which are not known yet.
+    /// It depends on the arguments or on earlier reads, which are not known yet.
     Perhaps,
     /// Its condition cannot be checked.
     Unclear,
@@ -197,6 +197,19 @@ impl CompiledRule {
     }
 
     fn holds(&self, caller: &Caller<'_>, server: &str, action: &Action<'_>) -> Applies {
+        let definition = &self.rule.definition;
+        if definition.after.is_empty() || caller.read_for(definition).is_some() {
+            return self.condition_holds(caller, server, action);
+        }
+        if caller.principal.earlier_reads.is_some()
+            || self.condition_holds(caller, server, action) == Applies::No
+        {
+            return Applies::No;
+        }
+        Applies::Perhaps
+    }
+
+    fn condition_holds(&self, caller: &Caller<'_>, server: &str, action: &Action<'_>) -> Applies {
         let condition = match &self.condition {
             None => return Applies::Yes,
             Some(Ok(condition)) => condition,

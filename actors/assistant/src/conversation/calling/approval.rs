@@ -6,11 +6,12 @@ use std::sync::Arc;
 
 use serde_json::value::to_raw_value;
 use troupe_policy::{Action, PolicyHandle};
-use troupe_protocol::access::{Principal, Via};
+use troupe_protocol::access::{EarlierRead, Principal, Via};
 use troupe_protocol::approval::{Approval, ApprovalRule};
 use troupe_protocol::error::Code;
 use troupe_protocol::time::Timestamp;
 
+use super::received::Received;
 use crate::calls::CallFailure;
 use crate::tools::Arguments;
 use crate::tools::document::ToolDocument;
@@ -31,6 +32,8 @@ pub struct ApprovalPolicy {
     pub changing: Approval,
     /// For servers and tools.
     pub rules: Vec<ApprovalRule>,
+    /// Whether a URL that the person did not type requires an approval; `None` for the cluster's default.
+    pub confirms_urls: Option<bool>,
     /// Access rules may require an approval as well. The conversation then asks for it.
     pub access: PolicyHandle,
     /// The virtual server of the turn, if it has one.
@@ -75,14 +78,10 @@ impl ApprovalPolicy {
 
     /// Whether calls of this tool are made, need an approval, or are denied.
     pub fn of(&self, tool: &ToolDocument) -> Approval {
-        let is_allowed = || {
-            self.allowed_tools
-                .contains(&format!("{}/{}", tool.server, tool.name))
-        };
         match self.set_for(tool) {
             Approval::Deny => Approval::Deny,
             _ if self.asks_each_time(tool) => Approval::Ask,
-            Approval::Ask if is_allowed() => Approval::Auto,
+            Approval::Ask if self.is_allowed(tool) => Approval::Auto,
             approval => approval,
         }
     }
@@ -93,22 +92,75 @@ impl ApprovalPolicy {
         access.may_ask_callers(via, &tool.server, &tool.name, tool.hints.annotations)
     }
 
-    fn set_for(&self, tool: &ToolDocument) -> Approval {
-        let rule = |name: Option<&str>| {
-            let of_server = self
-                .rules
-                .iter()
-                .filter(|rule| rule.server.as_str() == &*tool.server);
-            let found = of_server.rev().find(|rule| rule.tool.as_deref() == name);
-            found.map(|rule| rule.approval)
+    /// The caller as the gate must see it in a conversation.
+    pub(in crate::conversation) fn caller_with(&self, caller: &Principal, received: &Received) -> Principal {
+        Principal {
+            earlier_reads: self
+                .access
+                .load()
+                .depends_on_reads()
+                .then(|| received.reads.clone()),
+            ..caller.clone()
+        }
+    }
+
+    /// The read because of which an access rule may require the caller's approval.
+    pub(in crate::conversation) fn asks_after(
+        &self,
+        tool: &ToolDocument,
+        caller: &Principal,
+        received: &Received,
+    ) -> Option<EarlierRead> {
+        let access = self.access.load();
+        if !access.depends_on_reads() {
+            return None;
+        }
+        let principal = Principal {
+            via: self.via.clone(),
+            ..self.caller_with(caller, received)
         };
-        if let Some(approval) = rule(Some(&tool.name)) {
+        let caller = access.caller(&principal);
+        let action = Action::Tool {
+            name: &tool.name,
+            annotations: tool.hints.annotations,
+            arguments: troupe_policy::Arguments::Any,
+        };
+        let rules = access.rules_after_reads(&caller, &tool.server, &action);
+        let rule = rules
+            .into_iter()
+            .find(|rule| rule.definition.lets_chat_approve())?;
+        caller.read_for(&rule.definition).cloned()
+    }
+
+    /// Whether a URL that the person did not type requires an approval for this tool.
+    pub(in crate::conversation) fn confirms_urls_of(&self, tool: &ToolDocument) -> bool {
+        let chosen = self
+            .rule(tool, Some(&tool.name))
+            .or(self.rule(tool, None))
+            .unwrap_or(self.changing);
+        self.confirms_urls == Some(true) && chosen != Approval::Auto && !self.is_allowed(tool)
+    }
+
+    fn is_allowed(&self, tool: &ToolDocument) -> bool {
+        self.allowed_tools
+            .contains(&format!("{}/{}", tool.server, tool.name))
+    }
+
+    /// The setting for a name at the tool's server, or for that whole server.
+    fn rule(&self, tool: &ToolDocument, name: Option<&str>) -> Option<Approval> {
+        let mut rules = self.rules.iter();
+        let found = rules.rfind(|rule| rule.server.as_str() == &*tool.server && rule.tool.as_deref() == name);
+        found.map(|rule| rule.approval)
+    }
+
+    fn set_for(&self, tool: &ToolDocument) -> Approval {
+        if let Some(approval) = self.rule(tool, Some(&tool.name)) {
             return approval;
         }
-        match may_change_something(tool) && !is_script(&tool.server, &tool.name) {
-            true => rule(None).unwrap_or(self.changing),
-            false => Approval::Auto,
+        if may_change_something(tool) && !is_script(&tool.server, &tool.name) {
+            return self.rule(tool, None).unwrap_or(self.changing);
         }
+        Approval::Auto
     }
 }
 

@@ -16,12 +16,14 @@ use troupe_outbound::{SCRIPT_RESULTS_BYTES_MAX, ScriptCall, ScriptHost, ScriptOu
 use troupe_protocol::approval::Approval;
 use troupe_protocol::conversation::ToolCall;
 use troupe_protocol::error::Code;
+use troupe_protocol::mcp::names::READ_RESULT;
 use troupe_protocol::routing::Route;
 use troupe_protocol::text::shortened;
 
 use super::approval::FORBIDDEN;
 use super::toolbox::TurnTools;
 use crate::calls::{CallExtras, CallFailure};
+use crate::conversation::now;
 use crate::conversation::thinking::{ARGUMENTS_BYTES_MAX, Toolset, function_name};
 use crate::responder::{PlannedCall, Toolbox};
 use crate::tools::effect::may_change_something;
@@ -133,6 +135,10 @@ impl StageHost {
         // Only a call of the turn extends its time limit, outlives its node, or gives the person a file.
         let needs_turn = (&*tool.server == SERVER_NAME && [WAIT, CREATE_FILE].contains(&tool.name.as_str()))
             || self.tools.caller.is_long(&tool.server, &tool.name);
+        let is_asked = || {
+            self.tools.is_asked_after_read(&tool)
+                || self.tools.is_asked_for_url(&tool, &json!(call.arguments))
+        };
         match self.tools.policy.of(&tool) {
             _ if is_script(&tool.server, &tool.name) => {
                 Plan::Refused("a script cannot run a script".to_owned())
@@ -141,7 +147,7 @@ impl StageHost {
             _ if !faults.is_empty() => {
                 Plan::Refused(format!("{} ({})", faults.join("; "), Code::ArgumentsInvalid))
             }
-            Approval::Auto if !may_change_something(&tool) && !needs_turn => Plan::Read(tool),
+            Approval::Auto if !may_change_something(&tool) && !needs_turn && !is_asked() => Plan::Read(tool),
             _ if bytes_of(call) > ARGUMENTS_BYTES_MAX => Plan::Refused(format!(
                 "the arguments of a call that may change something may have {ARGUMENTS_BYTES_MAX} bytes; make smaller calls"
             )),
@@ -150,21 +156,17 @@ impl StageHost {
     }
 
     /// The outcome of a call that changes nothing. The plan is made last, because rules may change while earlier calls run.
-    async fn read(&self, call: ScriptCall) -> (u32, ScriptOutcome) {
-        let checksum = checksum(&call);
+    async fn read(&self, call: &ScriptCall) -> (u32, ScriptOutcome) {
+        let checksum = checksum(call);
         let is_full = self.progress.lock().read_bytes > SCRIPT_RESULTS_BYTES_MAX;
-        let result = match self.plan(&call) {
+        let result = match self.plan(call) {
             // The script ends at this limit once it has the outcomes.
             _ if is_full => Err("the results of the script are too large".to_owned()),
             Plan::Refused(reason) => Err(reason),
             Plan::Change(_) => Err("the call now requires an approval; make it again".to_owned()),
             Plan::Read(tool) => {
-                let TurnTools {
-                    caller,
-                    principal,
-                    deadline,
-                    ..
-                } = &self.tools;
+                let TurnTools { caller, deadline, .. } = &self.tools;
+                let principal = &self.tools.calling_principal();
                 let extras = CallExtras {
                     forms: self.tools.forms.clone(),
                     ..CallExtras::default()
@@ -172,7 +174,7 @@ impl StageHost {
                 let called = caller.call_with(
                     &tool.server,
                     &tool.name,
-                    call.arguments,
+                    call.arguments.clone(),
                     principal,
                     *deadline,
                     extras,
@@ -191,6 +193,16 @@ impl StageHost {
                 may_have_changed,
             },
         )
+    }
+
+    /// Only after all calls of a batch, because none of them can have the result of another in its arguments.
+    fn note_reads(&self, calls: &[ScriptCall]) {
+        let mut received = self.tools.received.lock();
+        for call in calls {
+            if let Some(tool) = self.by_name.get(&call.name) {
+                received.add_call(&tool.server, &tool.name, call.arguments.get("server"), now());
+            }
+        }
     }
 
     /// Ends the stage with the first of these calls that may change something.
@@ -238,14 +250,23 @@ impl ScriptHost for StageHost {
         self.start
     }
 
+    fn note_stored_result(&self) {
+        self.tools
+            .received
+            .lock()
+            .add_call(SERVER_NAME, READ_RESULT, None, now());
+    }
+
     fn call(&self, calls: Vec<ScriptCall>) -> BoxFuture<'_, Option<Vec<ScriptOutcome>>> {
         Box::pin(async move {
             let mut calls = VecDeque::from(calls);
             let mut outcomes = self.replay(&mut calls)?;
             let is_read = |call: &&ScriptCall| !matches!(self.plan(call), Plan::Change(_));
             let count = calls.iter().take_while(is_read).count();
-            let reads: Vec<_> = calls.drain(..count).map(|call| self.read(call)).collect();
+            let made: Vec<_> = calls.drain(..count).collect();
+            let reads: Vec<_> = made.iter().map(|call| self.read(call)).collect();
             let read: Vec<_> = stream::iter(reads).buffered(READS_AT_ONCE).collect().await;
+            self.note_reads(&made);
             outcomes.extend(read.iter().map(|(_, outcome)| outcome.clone()));
             self.progress.lock().stage.outcomes.extend(read);
             if calls.is_empty() {

@@ -12,6 +12,7 @@ use troupe_protocol::approval::Approval;
 use troupe_protocol::error::{Code, Problem};
 
 use super::approval::ApprovalPolicy;
+use super::received::Received;
 use crate::calls::{CallExtras, FormAsker, ToolCaller};
 use crate::responder::{Read, Toolbox};
 use crate::router::RouterHandle;
@@ -53,6 +54,8 @@ pub(in crate::conversation) struct TurnTools {
     pub router: RouterHandle,
     pub policy: ApprovalPolicy,
     pub principal: Principal,
+    /// A script adds to it.
+    pub received: Mutex<Received>,
     pub caller: Arc<dyn ToolCaller>,
     /// Gets the forms of calls that read.
     pub forms: Option<FormAsker>,
@@ -85,6 +88,7 @@ impl TurnTools {
             policy,
             principal,
             caller,
+            received: Mutex::default(),
             forms: None,
             services,
             deadline,
@@ -101,6 +105,23 @@ impl TurnTools {
         self
     }
 
+    /// The principal for a call.
+    pub fn calling_principal(&self) -> Principal {
+        self.policy.caller_with(&self.principal, &self.received.lock())
+    }
+
+    /// Whether a rule asks the person because of an earlier read.
+    pub fn is_asked_after_read(&self, tool: &ToolDocument) -> bool {
+        self.policy
+            .asks_after(tool, &self.principal, &self.received.lock())
+            .is_some()
+    }
+
+    /// Whether the person must confirm a URL in the arguments.
+    pub fn is_asked_for_url(&self, tool: &ToolDocument, arguments: &serde_json::Value) -> bool {
+        self.policy.confirms_urls_of(tool) && self.received.lock().may_leave_by_url(tool, arguments)
+    }
+
     async fn call(&self, tool: &ToolDocument, arguments: Arguments) -> Result<Read, Problem> {
         let _permit = self.running.acquire().await;
         // The others wait for the first call, which a limit can refuse.
@@ -115,9 +136,10 @@ impl TurnTools {
             forms: self.forms.clone(),
             ..CallExtras::default()
         };
+        let principal = self.calling_principal();
         let called = self
             .caller
-            .call_with(&tool.server, &tool.name, sent, &self.principal, deadline, extras);
+            .call_with(&tool.server, &tool.name, sent, &principal, deadline, extras);
         let outcome = if *has_counted {
             drop(has_counted);
             called.await
@@ -172,7 +194,10 @@ impl Toolbox for TurnTools {
         arguments: Arguments,
     ) -> BoxFuture<'a, Result<Read, Problem>> {
         Box::pin(async move {
-            if may_change_something(tool) || self.policy.of(tool) != Approval::Auto {
+            if may_change_something(tool)
+                || self.policy.of(tool) != Approval::Auto
+                || self.is_asked_after_read(tool)
+            {
                 return Err(Problem::new(
                     Code::CallForbidden,
                     "the tool may not be called without an approval",

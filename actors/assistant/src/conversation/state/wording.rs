@@ -39,6 +39,14 @@ fn proposed(call: &ProposedCall) -> String {
     if call.may_repeat {
         text.push_str(" (this may repeat a change that was already made)");
     }
+    if let Some(read) = &call.after {
+        text.push_str(&format!(
+            " (this could pass on {})",
+            escape_markdown(&read.to_string())
+        ));
+    } else if call.has_untyped_url {
+        text.push_str(" (you did not type this URL, and it could carry data from this conversation)");
+    }
     let arguments = call.arguments.as_object().into_iter().flatten();
     for (name, value) in arguments {
         let value = match value {

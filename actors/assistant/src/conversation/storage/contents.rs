@@ -52,6 +52,8 @@ pub(in crate::conversation) enum ContentName {
     Stage(usize),
     /// What the phrasebook wants to know later.
     Memo,
+    /// The reads that no turn shows.
+    Reads,
 }
 
 #[derive(Clone)]
@@ -74,6 +76,7 @@ impl Contents {
             ContentName::Result(call) => format!("{id}/{turn}/result/{call:06}"),
             ContentName::Stage(step) => format!("{id}/{turn}/stage/{step:06}"),
             ContentName::Memo => format!("{id}/{turn}/memo"),
+            ContentName::Reads => format!("{id}/{turn}/reads"),
         }
     }
 

@@ -72,6 +72,20 @@ async fn a_backup_made_under_load_is_of_one_position_and_can_be_restored_elsewhe
         .restore(file.try_clone().unwrap(), Spared::default(), within(60));
     assert_eq!(again.await.unwrap().unchanged, 302);
 
+    let mut guarded = RecordBatch::default();
+    target.values().guard_all_into(&mut guarded).unwrap();
+    target.put("fixed-001", "later").await.unwrap();
+    let spared = Spared {
+        guards: guarded.guards,
+        ..Spared::default()
+    };
+    let refused = target
+        .log
+        .restore(file.try_clone().unwrap(), spared, within(60))
+        .await;
+    assert!(matches!(refused, Err(LogError::Conflict(_))), "{refused:?}");
+    assert_eq!(target.get("fixed-001").as_deref(), Some("later"));
+
     let mut bytes = Vec::new();
     file.rewind().unwrap();
     file.read_to_end(&mut bytes).unwrap();

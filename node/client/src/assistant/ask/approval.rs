@@ -18,6 +18,8 @@ pub fn objection(answer: &Value) -> Option<&'static str> {
         Some("the request does not ask to replace or overwrite the file")
     } else if calls(answer).any(|call| call["may_repeat"] == true) {
         Some("it may repeat a change that was already made")
+    } else if calls(answer).any(|call| call["after"].is_object() || call["has_untyped_url"] == true) {
+        Some("it could pass on data that the conversation has read")
     } else {
         None
     }

@@ -338,6 +338,14 @@ impl Directory {
         }
         check_names("servers", &new.servers)?;
         check_servers(&new.servers)?;
+        check_names("after", &new.after)?;
+        check_servers(&new.after)?;
+        if new.effect == RuleEffect::Allow && !new.after.is_empty() {
+            return invalid(
+                "`after` requires the effect `ask` or `deny`, because a read must not give a right"
+                    .to_owned(),
+            );
+        }
         check_names("tools", &new.tools)?;
         let condition_bytes = new.condition.as_ref().map_or(0, String::len);
         if new.note.len().max(condition_bytes) > TEXT_BYTES_MAX {

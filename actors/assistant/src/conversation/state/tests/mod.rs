@@ -67,6 +67,8 @@ fn planned(tool: &str, arguments: Value, safe_to_repeat: bool) -> PlannedCall {
         replaces: None,
         approval: Approval::Auto,
         is_asked_each_time: false,
+        after: None,
+        has_untyped_url: false,
         note: None,
     }
 }

@@ -310,6 +310,7 @@ impl Caller<'_> {
                 reason: denial.reason,
                 code: Code::AccessDenied,
             })?;
+            self.pool.gate.mark_result(&self.request).await?;
         }
         self.kept.deliver(id);
         self.in_own_era(outcome)

@@ -207,7 +207,7 @@ impl UpstreamsHandle {
         self.connection_pool.servers.registered_at(&call.server) != call.server_registered_at
     }
 
-    /// Checks that the principal may still call the tool.
+    /// Checks that the principal may still call the tool, and marks it as a reader.
     async fn check_reader(&self, call: &KeptCall, principal: &Principal) -> Result<(), UpstreamError> {
         let source = self.source();
         let request = CallContext {
@@ -231,7 +231,11 @@ impl UpstreamsHandle {
                 reason: denial.reason,
                 code: Code::AccessDenied,
             }
-        })
+        })?;
+        if call.may_be_sent() {
+            self.gate().mark_result(&request).await?;
+        }
+        Ok(())
     }
 }
 

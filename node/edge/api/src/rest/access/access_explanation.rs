@@ -10,8 +10,8 @@ use troupe_protocol::condition::may_have_argument;
 use troupe_protocol::text::nearest;
 use troupe_protocol::{
     access::{
-        AccessExplanation, AccessQuestion, CredentialDecision, Grant, Principal, RuleCaller, RuleEffect,
-        ToolAnnotations, Via,
+        AccessExplanation, AccessQuestion, AccessRule, CredentialDecision, Grant, Principal, RuleCaller,
+        RuleEffect, ToolAnnotations, Via,
     },
     error::Code,
     jsonrpc::edit,
@@ -165,6 +165,14 @@ async fn explained(
             );
         }
         _ => {}
+    }
+    if decision.allowed {
+        reason.extend(
+            policy
+                .rules_after_reads(&caller, server.as_str(), &action)
+                .into_iter()
+                .map(after_read),
+        );
     }
     let refusal = refusal_at_entry(state, &caller, server).filter(|_| decision.allowed);
     if let Some(refusal) = &refusal {
@@ -354,6 +362,25 @@ pub(super) fn named(state: &ApiState, name: &str) -> ApiResult<Principal> {
             format!("no user or key is named {name:?}; see `troupe user list` and `troupe key list`");
         ApiError::new(Code::UserNotFound, detail)
     })
+}
+
+/// The sentence about a rule with `after`.
+fn after_read(rule: &AccessRule) -> String {
+    let effect = if rule.definition.effect == RuleEffect::Ask {
+        "requires an approval"
+    } else {
+        "denies the call"
+    };
+    let condition = if rule.definition.condition.is_some() {
+        " if its condition holds"
+    } else {
+        ""
+    };
+    format!(
+        ". But after a result of {}, rule {} {effect}{condition}",
+        rule.definition.after.join(" or "),
+        rule.id
+    )
 }
 
 #[cfg(test)]

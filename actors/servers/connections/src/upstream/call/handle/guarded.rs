@@ -1,4 +1,4 @@
-//! Requests on nodes with guards or with rules that require an approval.
+//! Requests on nodes with guards, or with rules that require an approval or depend on earlier reads.
 //!
 //! First, the [gate](troupe_policy) rejects requests that access rules or limits do not permit. Then guards change or
 //! reject the parameters. The gate decides on the parameters that the server will get, and a person approves exactly
@@ -111,12 +111,19 @@ impl UpstreamHandle {
             ..base
         };
         if let Some(reply) = self.read_kept(&request, deadline).await {
+            gate.mark_result(&request).await?;
             return Ok(reply);
         }
+        // Only decisions get the marks. The calls that a built-in tool makes look them up again.
+        let marked = self.with_marks(&request, deadline).await?;
+        let judged = CallContext {
+            principal: marked.as_deref().unwrap_or(&principal),
+            ..request
+        };
         // Guards check the call that `call_tool` makes, not `call_tool` itself.
         let is_guarded = !request.is_forwarding();
         if is_guarded && gate.guards().is_some() {
-            let permitted = self.check_before_guards(&request, deadline).await;
+            let permitted = self.check_before_guards(&judged, deadline).await;
             permitted.map_err(|refused| refused.into_error(request.server, request.subject()))?;
             let waiting = gate.waiting(&request, Code::CallCancelled);
             let checked = self.checked(&request, deadline).await;
@@ -136,7 +143,11 @@ impl UpstreamHandle {
             profile: (self.era() == Era::Modern && has_stream).then(|| Profile::of(&options.client)),
             answer,
         };
-        let (mut permit, grant) = match self.enter_approved(&request, &client, runner, deadline).await {
+        let judged = CallContext {
+            principal: marked.as_deref().unwrap_or(&principal),
+            ..request
+        };
+        let (mut permit, grant) = match self.enter_approved(&judged, &client, runner, deadline).await {
             Ok(entered) => entered,
             Err(NotEntered::Refused(error)) => return Err(error),
             Err(NotEntered::Answered(result)) => return Ok(RawReply::Result(result)),
@@ -168,6 +179,23 @@ impl UpstreamHandle {
         }
     }
 
+    /// The principal with what it has read, if the decision depends on that.
+    async fn with_marks(
+        &self,
+        request: &CallContext<'_>,
+        deadline: Deadline,
+    ) -> Result<Option<Box<Principal>>, UpstreamError> {
+        let gate = self.gate();
+        if !gate.uses_marks(request) {
+            return Ok(None);
+        }
+        let mut request = *request;
+        if gate.needs_annotations(&request) {
+            request = self.with_annotations(&request, deadline).await;
+        }
+        Ok(gate.with_marks(&request).await?.map(Box::new))
+    }
+
     /// Sends a request that has entered, and ends it when its caller loses the right to it.
     async fn send(
         &self,
@@ -176,6 +204,7 @@ impl UpstreamHandle {
         permit: &mut CallPermit,
         runner: Option<&Runner>,
     ) -> Result<RawReply, UpstreamError> {
+        self.gate().mark_request(request).await?;
         if let Some(runner) = runner {
             let noted = Box::pin(runner.before_sending(permit)).await;
             noted.map_err(|error| held(request, error.code(), error.to_string()))?;
@@ -192,11 +221,16 @@ impl UpstreamHandle {
                 None => forwarding.await,
             }
         };
-        tokio::select! {
+        let reply = tokio::select! {
             biased;
             reply = sending => reply,
             withdrawn = self.withdrawn(request, permit, deadline) => Err(withdrawn),
+        }?;
+        // The result of a long call marks those who fetch it.
+        if runner.is_none() {
+            self.gate().mark_result(request).await?;
         }
+        Ok(reply)
     }
 
     /// Rejects a request before the guards if access rules deny it or it exceeds a limit.
@@ -238,8 +272,8 @@ impl UpstreamHandle {
             let tools = tools.inspect_err(|error| self.gate().end_early(request, error.code()))?;
             let tool = request.name().unwrap_or_default();
             if guards.is_held(request.server, &tools, &tool).await {
-                let reason = "the definition of the tool has changed; an administrator must accept the new definition (`troupe guard \
-                              changes`, `troupe guard accept`)";
+                let reason = "the definition of the tool has changed or is new; an administrator must accept the new definition \
+                              (`troupe guard changes`, `troupe guard accept`)";
                 let holder = guards.holder_of(request.server);
                 return Err(refused(Code::ToolHeld, reason.to_owned(), Vec::new(), holder));
             }

@@ -1,0 +1,49 @@
+//! Rules that depend on what the caller has read. Pure.
+
+use troupe_protocol::access::{AccessRule, EarlierRead, NewAccessRule};
+
+use super::action::Action;
+use super::caller::Caller;
+use super::decision::{Policy, is_routing};
+use super::rule::Applies;
+
+impl<'a> Caller<'a> {
+    /// The latest read that fits the `after` of a rule.
+    pub fn read_for(&self, rule: &NewAccessRule) -> Option<&'a EarlierRead> {
+        let reads = self.principal.earlier_reads.iter().flatten();
+        reads
+            .filter(|read| read.is_from(&rule.after))
+            .max_by_key(|read| read.at)
+    }
+}
+
+impl Policy {
+    pub fn depends_on_reads(&self) -> bool {
+        !self.marking_servers.is_empty()
+    }
+
+    pub(crate) fn depends_on(&self, read: &EarlierRead) -> bool {
+        read.is_from(&self.marking_servers)
+    }
+
+    /// The rules with `after` that may apply to the action.
+    pub fn rules_after_reads<'a>(
+        &'a self,
+        caller: &Caller<'a>,
+        server: &'a str,
+        action: &Action<'_>,
+    ) -> Vec<&'a AccessRule> {
+        let mut rules = Vec::new();
+        if is_routing(server, action) && caller.via().is_none() {
+            return rules;
+        }
+        for compiled in self.rules_about(caller.via(), server) {
+            if !compiled.rule.definition.after.is_empty()
+                && compiled.applies(caller, server, action) != Applies::No
+            {
+                rules.push(&compiled.rule);
+            }
+        }
+        rules
+    }
+}

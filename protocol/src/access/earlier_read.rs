@@ -1,0 +1,90 @@
+//! What a caller has read, for access rules with `after`.
+
+use std::fmt;
+
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
+
+use crate::pattern::matches_any;
+use crate::server_name::ServerName;
+use crate::text::shortened;
+use crate::time::Timestamp;
+
+const TOOL_CHARS_MAX: usize = 128;
+/// The built-in tools that return no document, screen or stored result. The calls that they make count by themselves.
+const TOOLS_WITHOUT_DATA: [&str; 10] = [
+    "calculate",
+    "call_tool",
+    "cluster_status",
+    "create_file",
+    "current_time",
+    "find_tools",
+    "list_servers",
+    "read_resource",
+    "run_script",
+    "wait",
+];
+
+/// Data that a caller has received.
+#[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize, ToSchema)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
+pub struct EarlierRead {
+    /// Server that gave the data; `troupe` for documents and screens. If it is unknown, the data counts for every server.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(test, ts(optional))]
+    pub server: Option<ServerName>,
+    /// Tool that was called; absent for resources, prompts and attachments.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(test, ts(optional))]
+    pub tool: Option<String>,
+    /// Time of the read.
+    pub at: Timestamp,
+}
+
+impl EarlierRead {
+    /// `None` for a built-in tool that returns no data of people.
+    pub fn new(server: &ServerName, tool: Option<&str>, at: Timestamp) -> Option<Self> {
+        if server.is_builtin() && tool.is_some_and(|tool| TOOLS_WITHOUT_DATA.contains(&tool)) {
+            return None;
+        }
+        Some(Self {
+            server: Some(server.clone()),
+            tool: tool.map(|tool| shortened(tool, TOOL_CHARS_MAX)),
+            at,
+        })
+    }
+
+    /// Data that may be from any server.
+    pub fn unknown(at: Timestamp) -> Self {
+        Self {
+            server: None,
+            tool: None,
+            at,
+        }
+    }
+
+    /// Whether the data may be from a server that fits one of these patterns.
+    pub fn is_from(&self, servers: &[String]) -> bool {
+        match &self.server {
+            Some(server) => matches_any(servers, server.as_str()),
+            None => !servers.is_empty(),
+        }
+    }
+
+    /// Makes the server unknown if it is not registered, because rules may have its new name.
+    pub fn check_server(&mut self, is_registered: impl Fn(&ServerName) -> bool) {
+        self.server
+            .take_if(|server| !server.is_builtin() && !is_registered(server));
+    }
+}
+
+impl fmt::Display for EarlierRead {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match (&self.server, &self.tool) {
+            (Some(server), Some(tool)) => write!(f, "a result of {server}/{tool}"),
+            (Some(server), None) if server.is_builtin() => f.write_str("a document or the screen"),
+            (Some(server), None) => write!(f, "data of {server}"),
+            (None, _) => f.write_str("data of unknown origin"),
+        }
+    }
+}
