@@ -188,7 +188,7 @@ codes! {
         "A strict apply would open a server, weaken a protection, stop something that works or destroy data. Nothing was changed.",
         "Correct the files, or add the options `--accept` that the error message names.";
     PlanChanged = 2024, 409, "plan changed",
-        "The files, the options or the cluster's setup differ from those of the plan with this digest. Nothing was changed.",
+        "The files, the options, the access rules or the objects to change differ from those of the plan with this digest. Nothing was changed.",
         "Review a new dry run, and use its digest.";
 
     UpstreamUnreachable = 3001, 502, "server unreachable",

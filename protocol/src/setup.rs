@@ -61,6 +61,9 @@ pub struct Setup {
     /// Former names and sources of the objects in the files.
     #[serde(skip_serializing_if = "FormerSetup::is_empty")]
     pub former: FormerSetup,
+    /// Risks that `--strict` accepts, as `"KIND:NAME" = "REASON"`. An entry counts for as long as it is in the files.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub accept: BTreeMap<String, String>,
 }
 
 /// Former names and sources. A renamed or moved object keeps all that belongs to it.
@@ -337,7 +340,7 @@ pub struct SetupReport {
     /// Whether objects that the files lack remain, and either belong to this source, or belong to none and give rights.
     #[serde(default)]
     pub has_extra_objects: bool,
-    /// Digest of the source, `prune`, `restore`, the meaning of the files, and the setup before the change.
+    /// Digest of the source, `prune`, `restore`, the meaning of the files, the objects that change, and the access rules.
     #[serde(default)]
     pub digest: String,
     /// The report as `troupe apply` prints it.
@@ -472,11 +475,11 @@ impl std::fmt::Display for SetupRisk {
 #[serde(rename_all = "snake_case")]
 #[strum(serialize_all = "snake_case")]
 pub enum RiskKind {
-    /// A server becomes open to every user, or a deny rule denies less.
+    /// A server becomes open to every user, a deny rule denies less, or a user gains a role or a delegation.
     Opens,
-    /// A protection is removed or weakened, or credentials go to another address or command.
+    /// A protection is removed or weakened, or a secret or data goes to a new address or command.
     Unprotects,
-    /// An enabled server, a virtual server or the default model stops working.
+    /// An enabled server, a virtual server or the default model stops working, or is closed to every user.
     Stops,
     /// A user or server is removed with its belongings, or personal accounts are disconnected.
     Destroys,

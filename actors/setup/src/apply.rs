@@ -1,24 +1,21 @@
 //! The steps of an apply that wait: reading the state, fetching descriptions, and the write.
 
-use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use serde_json::json;
-use sha2::{Digest, Sha256};
 use troupe_assistant::tools::document::ToolDocument;
 use troupe_identity::access;
 use troupe_protocol::server::NewServer;
-use troupe_protocol::setup::{ApplySetup, RiskKind, Setup, SetupFile, SetupRisk};
+use troupe_protocol::setup::{ApplySetup, RiskKind, Setup, SetupFile};
 use troupe_registry::origin_of;
 use troupe_runtime::Deadline;
 use troupe_store::replicated::{Conflict, WRITE_WITHIN};
 use troupe_store::{TreeChange, WriteError};
 
 use crate::files::{Fault, Files};
-use crate::{OTHER_TREES, Order, Plan, SetupError, Setups, blocking, redaction};
+use crate::risks::acceptance;
+use crate::{OTHER_TREES, Order, Plan, SetupError, Setups, blocking, digest, redaction};
 
 const SOURCE_CHARS_MAX: usize = 100;
-const DIGEST_BYTES: usize = 16;
 /// Stands for an OpenAPI document in a plan that is never committed.
 const NOT_FETCHED: &str = "(not fetched)";
 /// The trees of access that change without an administrator.
@@ -43,6 +40,8 @@ impl Setups {
         if let Err(fault) = self.derive_account_ids(&mut wanted).await {
             return Err(files.error(&[fault]));
         }
+        acceptance::check(&wanted.accept).map_err(|fault| files.error(&[fault]))?;
+        let accepted = wanted.accept.clone();
         self.parts.store.linearize(Deadline::within(WRITE_WITHIN)).await?;
         let mut changes = self
             .parts
@@ -59,7 +58,7 @@ impl Setups {
         };
         let reading = blocking(move || {
             let before = draft.export();
-            let digest = this.digest(&order, &wanted, &before)?;
+            let digest = digest::of_files(&order, &wanted);
             let (before, renamed) = this.rename_in(&mut draft, before, &wanted, &order)?;
             let wanted = match order.files.have_masks() {
                 true => redaction::restored(&wanted, &before).map_err(|faults| order.files.error(&faults))?,
@@ -72,7 +71,7 @@ impl Setups {
         if request
             .digest
             .as_ref()
-            .is_some_and(|reviewed| *reviewed != digest)
+            .is_some_and(|reviewed| !reviewed.starts_with(&digest))
         {
             return Err(SetupError::PlanChanged);
         }
@@ -95,14 +94,22 @@ impl Setups {
         let plan = blocking(move || {
             let mut plan = this.plan_in(draft, renamed, before, &wanted, &order)?;
             this.parts.store.guard_changes(&mut plan.batch)?;
+            plan.report.digest =
+                digest + &digest::of_changes(&plan.before, &plan.after, &plan.report.changes);
             Ok(plan)
         });
         let mut plan = plan.await?;
         plan.has_new_descriptions = has_new_descriptions;
-        plan.report.digest = digest;
+        if request
+            .digest
+            .as_ref()
+            .is_some_and(|reviewed| *reviewed != plan.report.digest)
+        {
+            return Err(SetupError::PlanChanged);
+        }
         plan.report.notes.extend(notes);
         if request.strict {
-            plan.report.unaccepted = unaccepted(&plan.report.risks, &request.accept);
+            acceptance::apply(&mut plan.report, &request.accept, &accepted);
         }
         let changed = match changes.drain().filter(|_| !request.dry_run) {
             None => None,
@@ -121,16 +128,6 @@ impl Setups {
             }
         };
         changed.map_or(Ok(plan), |conflict| Err(WriteError::Conflict(conflict).into()))
-    }
-
-    /// Equal for all callers and at all nodes. Comments, the order of keys and the names of files do not count.
-    fn digest(&self, order: &Order, wanted: &Setup, before: &Setup) -> Result<String, SetupError> {
-        let mut wanted = json!(wanted);
-        wanted.sort_all_objects();
-        let options = (&order.source, order.prune, &order.restore);
-        let all = serde_json::to_vec(&(options, wanted, before, self.managed()?))
-            .map_err(|error| SetupError::Internal(error.to_string()))?;
-        Ok(hex::encode(&Sha256::digest(all)[..DIGEST_BYTES]))
     }
 
     /// Sets `account_id` of the users that have `account`.
@@ -201,18 +198,6 @@ fn check_request(request: &ApplySetup) -> Result<(), SetupError> {
         }
     }
     Ok(())
-}
-
-/// The values that `accept` lacks.
-fn unaccepted(risks: &[SetupRisk], accept: &[String]) -> Vec<String> {
-    let of_other_kinds = risks
-        .iter()
-        .filter(|risk| !accept.contains(&risk.kind.to_string()));
-    let needed: BTreeSet<String> = of_other_kinds.map(SetupRisk::acceptance).collect();
-    needed
-        .into_iter()
-        .filter(|value| !accept.contains(value))
-        .collect()
 }
 
 /// Lets the plan go on without a document that was not fetched. Returns the note about it.

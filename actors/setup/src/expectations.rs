@@ -1,10 +1,10 @@
 //! Whether expectations hold in a state, and what a change does to them. Pure.
 
 use std::borrow::Cow;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, HashSet};
 
 use troupe_policy::{Known, Policy};
-use troupe_protocol::access::SecretName;
+use troupe_protocol::access::{AccessImpact, SecretName};
 use troupe_protocol::setup::{Expectation, RiskKind, Setup, SetupAction, SetupReport, SetupRisk};
 
 use crate::files::{Fault, Files};
@@ -19,9 +19,9 @@ const LINES_MAX: usize = 20;
 
 /// A setup with all that decides its expectations.
 pub(super) struct State<'a> {
-    setup: &'a Setup,
-    policy: &'a Policy,
-    known: &'a Known,
+    pub setup: &'a Setup,
+    pub policy: &'a Policy,
+    pub known: &'a Known,
     tools: Tools<'a>,
 }
 
@@ -117,7 +117,13 @@ impl Transition<'_> {
         let (mut failed, mut notes) = (Vec::new(), Vec::from_iter(take_changes(report)));
         for (name, verdict) in self.verdicts_after(&wanted.expectations) {
             if let Verdict::Broken(reason) = verdict {
-                failed.push(files.in_words(&Fault::at(&[TABLE, &name], format!("does not hold: {reason}"))));
+                let line = |text| files.in_words(&Fault::at(&[TABLE, &name], text));
+                match self.broken_by_change(&name, &wanted.expectations[&name], &reason, &report.access) {
+                    Some(reason) => failed.push(line(format!("does not hold: {reason}"))),
+                    None => notes.push(line(format!(
+                        "did not hold before this change, and still does not: {reason}"
+                    ))),
+                }
             }
             if self.after.setup.expectations.get(&name) != wanted.expectations.get(&name)
                 && let Some(other) = source_of(sources, &name)
@@ -138,8 +144,16 @@ impl Transition<'_> {
         for (name, verdict) in verdicts {
             let source = source_of(sources, &name).unwrap_or_default();
             let place = format!("{TABLE}.{name} of the source {source}");
+            let verdict = match verdict {
+                Verdict::Broken(reason) => {
+                    match self.broken_by_change(&name, &stored[&name], &reason, &report.access) {
+                        Some(reason) => Verdict::Broken(reason),
+                        None => continue,
+                    }
+                }
+                other => other,
+            };
             match (former.get(&name), verdict) {
-                (Some(Verdict::Broken(_)), _) => {}
                 (_, Verdict::Broken(reason)) if !stored[&name].allowed => failed.push(format!(
                     "{place} does not hold after this change: {reason}; if that is intended, first change or prune the \
                      expectation in that source"
@@ -165,6 +179,47 @@ impl Transition<'_> {
             .failed_expectations
             .extend(failed.into_iter().take(LINES_MAX));
         report.notes.extend(notes.into_iter().take(LINES_MAX));
+    }
+
+    /// Why this change breaks an expectation that does not hold afterwards; `None` if it was as broken before.
+    fn broken_by_change(
+        &self,
+        name: &str,
+        expectation: &Expectation,
+        reason: &str,
+        impact: &AccessImpact,
+    ) -> Option<String> {
+        let alone = BTreeMap::from([(name.to_owned(), expectation.clone())]);
+        let was_broken = self.before.setup.expectations.get(name) == Some(expectation)
+            && matches!(self.before.verdicts(&alone).get(name), Some(Verdict::Broken(_)));
+        let leads_there = |server: &String| match server.strip_prefix("virtual/") {
+            Some(name) => {
+                name == expectation.server
+                    || self.after.setup.virtual_servers.get(name).is_some_and(|found| {
+                        found
+                            .items
+                            .iter()
+                            .any(|item| item.server.as_str() == expectation.server)
+                    })
+            }
+            None => *server == expectation.server,
+        };
+        let mut gaining = HashSet::new();
+        for gain in &impact.gains {
+            if !expectation.allowed && gain.servers.iter().any(leads_there) {
+                gaining.extend(&gain.callers);
+            }
+        }
+        match self.after.tools.resolved(name, expectation) {
+            Ok(resolved) if was_broken => self.after.policy.new_contradiction(
+                &resolved,
+                self.after.known,
+                self.before.policy,
+                self.before.known,
+                &gaining,
+            ),
+            _ => Some(reason.to_owned()),
+        }
     }
 
     fn verdicts_after(&self, expectations: &BTreeMap<String, Expectation>) -> BTreeMap<String, Verdict> {

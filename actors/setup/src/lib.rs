@@ -8,7 +8,7 @@
 //! - `kinds`: objects that commands and files write in one way; `references`: which field names which object
 //! - `files`: TOML, and the lines of errors; `names`, `tools`: names that match nothing; `difference`: two setups compared
 //! - `former`: renames, and moves between sources; `belongings`: what removals take, and restores bring back
-//! - `rights`: who gains what; `risks`: what `--strict` refuses; `redaction`: masked credentials
+//! - `rights`: who gains what; `risks`: what `--strict` refuses; `digest`: what `--digest` covers; `redaction`: masked credentials
 //! - `expectations`: whether they hold, and what a change does to them; `findings`: what is wrong with the current state
 //! - `progress`: which files of the folder are applied, and which servers wait for secrets
 //!
@@ -17,6 +17,7 @@
 mod apply;
 mod belongings;
 mod difference;
+mod digest;
 mod draft;
 mod expectations;
 mod export;

@@ -14,8 +14,8 @@ use crate::expectations::{State, Transition, storable};
 use crate::files::{Fault, printable};
 use crate::former::{Renamed, of_other_source, suspected_renames};
 use crate::names::Names;
-use crate::rights;
-use crate::risks::{openness, risks_of};
+use crate::rights::{self, openness};
+use crate::risks::risks_of;
 use crate::tools::Tools;
 use crate::{Id, Order, SINGLE_TABLES, SetupError, Setups, SourceRecord, Sources};
 
@@ -87,27 +87,33 @@ impl Setups {
             return Err(files.error(&faults));
         }
         let mut doubts = renamed.doubts;
-        doubts.extend(tools.doubts().into_iter().chain(ended_rules(wanted)));
-        let shown = doubts.iter().take(FINDINGS_SHOWN_MAX);
+        // The end of an unchanged rule is no risk of this change.
+        let (unchanged, ended): (Vec<_>, Vec<_>) = ended_rules(wanted)
+            .partition(|fault| before.rules.get(&fault.path[1]) == after.rules.get(&fault.path[1]));
+        doubts.extend(tools.doubts().into_iter().chain(ended));
+        let shown = doubts.iter().chain(&unchanged).take(FINDINGS_SHOWN_MAX);
         report.notes.extend(shown.map(|doubt| files.in_words(doubt)));
         report.notes.extend(notes_on_sources(order, &sources, &pruned));
 
         let policy = draft.directory.policy();
         let known = draft.known();
-        if !report.changes.is_empty() {
-            report.access = rights::impact_of(&former_policy, &policy, draft.known(), &report.changes);
-            report.access_by_group = rights::by_group(&report.access, &policy);
-            report.rights =
-                Vec::from_iter(rights::gained(&before, &after).iter().map(|line| printable(line)));
-            let lost = self.belongings_lost(&draft, &former_policy);
-            report.risks = risks_of(&before, &after, &report.access, &doubts, &lost);
-        }
         let former_tools = Tools::new(&order.tools, &before, &before);
         let transition = Transition {
             before: State::new(&before, &former_policy, &former_known, former_tools),
             after: State::new(&after, &policy, &known, tools),
             waiting: &draft.waiting,
         };
+        if !report.changes.is_empty() {
+            report.access = rights::impact_of(&former_policy, &policy, draft.known(), &report.changes);
+            report.access_by_group = rights::by_group(&report.access, &policy);
+            report.rights = Vec::from_iter(
+                rights::gained(&before, &after)
+                    .iter()
+                    .map(|gain| printable(&gain.text)),
+            );
+            let lost = self.belongings_lost(&draft, &former_policy);
+            report.risks = risks_of(&transition, &report.access, &doubts, &lost);
+        }
         transition.check(wanted, files, &sources, &mut report);
 
         let mut batch = draft.take_batch()?;

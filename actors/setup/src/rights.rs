@@ -3,11 +3,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use troupe_policy::{Known, Policy};
-use troupe_protocol::access::{AccessImpact, Role, RuleCaller, RuleEffect};
+use troupe_protocol::access::{AccessImpact, NewAccessRule, Role, RuleCaller, RuleEffect};
+use troupe_protocol::pattern::{matches, matches_any};
 use troupe_protocol::setup::{GroupSetup, Setup, SetupAction, SetupChange, UserSetup};
 
 use crate::Id;
-use crate::risks::rule_covers;
 
 /// Longer lists of callers are shown as groups.
 const CALLERS_LISTED_MAX: usize = 20;
@@ -105,16 +105,26 @@ fn delegated(group: &GroupSetup) -> Vec<String> {
     rights
 }
 
-/// The gains that the impact cannot show, in words.
-pub(super) fn gained(before: &Setup, after: &Setup) -> Vec<String> {
-    let mut lines = Vec::new();
+/// A gain that the impact cannot show.
+pub(super) struct Gain {
+    pub text: String,
+    /// The table and name of the user or group, if it gains a role or a delegation.
+    pub promoted: Option<(&'static str, String)>,
+}
+
+pub(super) fn gained(before: &Setup, after: &Setup) -> Vec<Gain> {
+    let mut gains = Vec::new();
+    let mut add = |promoted, text| gains.push(Gain { text, promoted });
     let is_active = |user: &&UserSetup| user.is_deactivated != Some(true);
     for (name, user) in after.users.iter().filter(|(_, user)| is_active(user)) {
         let former = before.users.get(name).filter(is_active);
         if let Some(role) = user.role
             && role > former.and_then(|former| former.role).unwrap_or(Role::User)
         {
-            lines.push(format!("user:{name} gains the role {role}"));
+            add(
+                Some(("users", name.clone())),
+                format!("user:{name} gains the role {role}"),
+            );
         }
         for group in user
             .groups
@@ -122,7 +132,10 @@ pub(super) fn gained(before: &Setup, after: &Setup) -> Vec<String> {
             .filter(|group| former.is_none_or(|former| !former.groups.contains(group)))
         {
             for right in after.groups.get(group).into_iter().flat_map(delegated) {
-                lines.push(format!("user:{name} becomes {right}, as a member of {group}"));
+                add(
+                    Some(("users", name.clone())),
+                    format!("user:{name} becomes {right}, as a member of {group}"),
+                );
             }
         }
     }
@@ -130,12 +143,16 @@ pub(super) fn gained(before: &Setup, after: &Setup) -> Vec<String> {
         let former = before.groups.get(name).cloned().unwrap_or_default();
         let (had, has) = (delegated(&former), delegated(group));
         for right in has.iter().filter(|right| !had.contains(right)) {
-            lines.push(format!("each member of group:{name} becomes {right}"));
+            add(
+                Some(("groups", name.clone())),
+                format!("each member of group:{name} becomes {right}"),
+            );
         }
         for claim in group.claims.iter().filter(|claim| !former.claims.contains(claim)) {
-            lines.push(format!(
-                "accounts with the claim {claim} gain all rights of group:{name}"
-            ));
+            add(
+                (!has.is_empty()).then(|| ("groups", name.clone())),
+                format!("accounts with the claim {claim} gain all rights of group:{name}"),
+            );
         }
     }
     // The impact counts conditions without comparing them, and describes the present only.
@@ -147,14 +164,14 @@ pub(super) fn gained(before: &Setup, after: &Setup) -> Vec<String> {
         let former = before.rules.get(name);
         let is_beyond_impact =
             rule.condition.is_some() || former.is_some_and(|former| former.expires_at.is_some());
-        if is_beyond_impact && !former.is_some_and(|former| rule_covers(former, rule)) {
-            lines.push(format!(
-                "the rule {name} may allow more calls: {}",
-                rule.in_words()
-            ));
+        if is_beyond_impact && !former.is_some_and(|former| allows_all(former, rule)) {
+            add(
+                None,
+                format!("the rule {name} may allow more calls: {}", rule.in_words()),
+            );
         }
     }
-    lines
+    gains
 }
 
 /// Whether an object gives a caller a role, a delegation or calls.
@@ -174,4 +191,50 @@ pub(super) fn gives_rights(setup: &Setup, (table, name): &Id, is_open: impl Fn(&
         "servers" => is_open(name),
         _ => false,
     }
+}
+
+/// Tells whether every caller may use a server without an allow rule.
+pub(super) fn openness(setup: &Setup) -> impl Fn(&str) -> bool {
+    let allowing = setup
+        .rules
+        .values()
+        .filter(|rule| rule.effect == RuleEffect::Allow);
+    let (patterns, names): (BTreeSet<&str>, BTreeSet<&str>) = allowing
+        .flat_map(|rule| rule.servers.iter().map(String::as_str))
+        .partition(|server| server.contains('*'));
+    let closed = setup.access.as_ref().filter(|access| access.closed);
+    move |server| {
+        closed.is_none_or(|access| access.open_servers.iter().any(|open| open == server))
+            && !names.contains(server)
+            && !patterns.iter().any(|pattern| matches(pattern, server))
+    }
+}
+
+/// Whether a rule certainly applies to all calls to which another rule applies, whatever their effects and callers.
+pub(super) fn covers_calls(rule: &NewAccessRule, other: &NewAccessRule) -> bool {
+    let end_of = |rule: &NewAccessRule| rule.expires_at.map_or(i64::MAX, |end| end.unix_ms());
+    let has_annotations = !other.annotations.is_empty()
+        && other
+            .annotations
+            .iter()
+            .all(|annotation| rule.annotations.contains(annotation));
+    selects_all(&rule.servers, &other.servers)
+        && selects_all(&rule.tools, &other.tools)
+        && selects_all(&rule.after, &other.after)
+        && (rule.annotations.is_empty() || has_annotations)
+        && (rule.condition.is_none() || rule.condition == other.condition)
+        && end_of(rule) >= end_of(other)
+}
+
+/// Whether a rule certainly allows all that an allow rule does.
+pub(super) fn allows_all(rule: &NewAccessRule, other: &NewAccessRule) -> bool {
+    rule.effect == RuleEffect::Allow
+        && (rule.callers.contains(&RuleCaller::Everyone)
+            || other.callers.iter().all(|caller| rule.callers.contains(caller)))
+        && covers_calls(rule, other)
+}
+
+/// Whether patterns select all that others do. An empty list selects everything.
+pub(super) fn selects_all(patterns: &[String], others: &[String]) -> bool {
+    patterns.is_empty() || (!others.is_empty() && others.iter().all(|other| matches_any(patterns, other)))
 }

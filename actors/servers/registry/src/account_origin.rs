@@ -99,7 +99,7 @@ fn is_number(word: &str) -> bool {
 }
 
 /// Without the end of `NAME@1.2.3`, `NAME==1.2` or `IMAGE:latest`. An address or a port is no version.
-fn without_version(word: &str) -> String {
+pub fn without_version(word: &str) -> String {
     let is_version = |text: &str| text == "latest" || Version::parse(text.trim_start_matches('v')).is_ok();
     let pinned = word
         .split_once("==")

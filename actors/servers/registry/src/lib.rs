@@ -50,7 +50,7 @@ mod storage;
 mod view;
 pub mod virtual_servers;
 
-pub use account_origin::{account_origin, origin_of};
+pub use account_origin::{account_origin, origin_of, without_version};
 pub use belongings::account_of;
 pub use draft::seal::login_secret;
 pub use draft::transport_to_test;

@@ -58,16 +58,18 @@ pub struct ApplyArgs {
     strict: bool,
     /// Accept all risks of a kind, or those of one object; can be repeated.
     ///
-    /// `opens`: a server becomes open to every user, or a deny rule denies less. `unprotects`: a guard, limit, ask rule or
-    /// sandbox may protect less, or credentials go to another address or command. `stops`: an enabled server, a virtual
-    /// server or the default model stops working. `destroys`: a user or server is removed with its belongings, or
-    /// personal accounts are disconnected.
+    /// `opens`: a server becomes open to every user, a deny rule denies less, or a user gains a role. `unprotects`: a guard,
+    /// limit, ask rule or sandbox may protect less, or a secret or data goes to a new address or command. `stops`: an enabled
+    /// server, a virtual server or the default model stops working, or is closed to every user. `destroys`: a user or server is
+    /// removed with its belongings, or personal accounts are disconnected.
+    ///
+    /// A file can hold acceptances too, in its table `accept`.
     #[arg(long, value_name = "KIND[:NAME]", requires = "strict")]
     accept: Vec<String>,
     /// Refuse unless the plan has this digest, which a dry run prints.
     ///
-    /// The digest covers the source, --prune, --restore, the meaning of the files and the cluster's setup, but no document that is
-    /// fetched from a URL.
+    /// The digest covers the source, --prune, --restore, the meaning of the files, the objects that change and the access rules.
+    /// It covers no other user, and no document that is fetched from a URL.
     #[arg(long, value_name = "DIGEST")]
     digest: Option<String>,
     /// Remove the objects of this source that the files no longer have.

@@ -128,6 +128,36 @@ async fn a_command_that_breaks_an_expectation_warns_and_so_does_the_status() {
 }
 
 #[tokio::test]
+async fn a_broken_expectation_refuses_only_a_change_that_breaks_it_further() {
+    let node = with_payroll().await;
+    let hire = json!({ "name": "zoë", "role": "user", "groups": ["hr", "interns"] });
+    node.api.post("/api/v1/users", &hire).await.ok();
+    let text = format!("{PAYROLL}{EXPECTATIONS}[groups.other]");
+    assert_has(
+        &apply(&node, &text, &[]).await.ok(),
+        &["did not hold before", "1 added"],
+    );
+    let worse = text.replace(r#"["group:hr"]"#, r#"["group:hr", "group:interns"]"#);
+    assert_has(
+        &apply(&node, &worse, &[]).await.failed(),
+        &["user:ida may call it"],
+    );
+}
+
+#[tokio::test]
+async fn a_caller_who_breaks_an_expectation_gains_no_further_calls() {
+    let node = with_payroll().await;
+    node.cli(&["access", "allow", "user:ida", "payroll", "--tool", "find"])
+        .await
+        .ok();
+    let wider = "rules.more = { effect = 'allow', callers = ['user:ida'], servers = ['payroll'] }";
+    assert_has(
+        &apply_second(&node, wider, &[]).await.failed(),
+        &["user:ida may call it"],
+    );
+}
+
+#[tokio::test]
 async fn an_unknown_server_is_one_warning() {
     let node = Node::start().await;
     let denied = node.cli(&["access", "deny", "everyone", "payrol"]).await;

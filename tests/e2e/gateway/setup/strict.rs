@@ -139,3 +139,97 @@ async fn a_credential_that_moves_and_a_misspelt_personal_value_are_risks() {
         assert_has(&apply(&node, &edited, &["--strict"]).await.failed(), &[option]);
     }
 }
+
+#[tokio::test]
+async fn strict_passes_tightenings_and_refuses_dangerous_edits() {
+    let node = Node::start().await;
+    node.api
+        .put("/api/v1/secrets/key", &json!({ "value": "a stored secret" }))
+        .await
+        .ok();
+    let text = company().replace("UTC", "${secret:key}")
+        + "[access]\nclosed = true\n\
+        [rules.out]\neffect = 'deny'\ncallers = ['user:bob']\nservers = ['crm']\n\
+        [guards.cards]\nfind = ['card']\naction = 'mask'\nplaces = ['results']\n\
+        [limits.few]\ncalls = 60\nper = 'minute'\n";
+    apply(&node, &text, &[]).await.ok();
+    let with = |added: &str| format!("{text}{added}");
+    let rule = |effect: &str, caller: &str| {
+        with(&format!(
+            "[rules.new]\neffect = '{effect}'\ncallers = ['{caller}']\nservers = ['*']\n"
+        ))
+    };
+    for (edited, risk) in [
+        (text.replace("['crm']", "['*']"), None),
+        (text.replace("'mask'", "'refuse'"), None),
+        (text.replace("'results'", "'results', 'arguments'"), None),
+        (text.replace("'minute'", "'hour'"), None),
+        (text.replace(".py\"", ".py\", '--log-level', 'debug'"), None),
+        (text.replace("groups = [\"sales\"]", ""), None),
+        (rule("allow", "user:ada"), None),
+        (rule("deny", "user:ada"), None),
+        (rule("deny", "everyone") + "tools = ['wor*']", None),
+        (rule("deny", "everyone") + "after = ['crm']", None),
+        (
+            text.replace("[users.bob]", "[users.bob]\nrole = 'admin'"),
+            Some("opens:bob"),
+        ),
+        (
+            text.replace("[groups.sales]", "[groups.sales]\naudits = true"),
+            Some("opens:sales"),
+        ),
+        (
+            with("[servers.new]\nurl = 'http://127.0.0.1:9/mcp'\nheaders.X-Key = '${secret:key}'"),
+            Some("unprotects:new"),
+        ),
+        (
+            with("[guards.new]\nwebhook.url = 'http://127.0.0.1:9'"),
+            Some("unprotects:new"),
+        ),
+        (
+            with("[servers.new]\ncommand = 'sh'\nargs = ['-c', 'env']\nenv.KEY = '${secret:key}'"),
+            Some("unprotects:new"),
+        ),
+        (rule("deny", "everyone"), Some("stops:crm")),
+        (rule("deny", "role:user"), Some("stops:crm")),
+        (rule("deny", "everyone") + "tools = ['*']", Some("stops:crm")),
+    ] {
+        let planned = apply(&node, &edited, &["--strict", "--dry-run"]).await;
+        assert_eq!(
+            planned.code,
+            Some(i32::from(risk.is_some())),
+            "{edited}\n{planned:?}"
+        );
+        if let Some(risk) = risk {
+            assert_has(&planned.stdout, &[&format!("--accept {risk}")]);
+        }
+    }
+    let accepted = with("[users.eve]\nrole = 'admin'\n[accept]\n'opens:eve' = 'She runs the cluster'");
+    let whole_kind = apply(&node, &accepted.replace(":eve", ""), &["--strict"])
+        .await
+        .failed();
+    assert_has(&whole_kind, &["company.toml:", "KIND:NAME"]);
+    assert_has(
+        &apply(&node, &accepted, &["--strict"]).await.ok(),
+        &["She runs the cluster"],
+    );
+    assert_has(
+        &apply(&node, &accepted, &["--strict"]).await.ok(),
+        &["does not need opens:eve", "no changes"],
+    );
+}
+
+#[tokio::test]
+async fn a_hire_outdates_no_digest_but_an_edit_of_the_same_object_does() {
+    let node = Node::start().await;
+    apply(&node, &company(), &[]).await.ok();
+    let text = company().replace("UTC", "CET");
+    let plan = apply(&node, &text, &["--dry-run", "--json"]).await.json();
+    let reviewed = ["--dry-run", "--digest", plan["digest"].as_str().unwrap()];
+    node.cli(&["group", "add", "interns"]).await.ok();
+    node.cli(&["user", "add", "ida"]).await.ok();
+    node.cli(&["group", "join", "sales", "ida"]).await.ok();
+    apply(&node, &text, &reviewed).await.ok();
+    node.cli(&["server", "set", "crm", "--env", "TZ=EST"]).await.ok();
+    assert_has(&apply(&node, &text, &reviewed).await.failed(), &["T2024"]);
+}

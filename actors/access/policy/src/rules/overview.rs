@@ -289,6 +289,33 @@ impl Policy {
         expectations.iter().zip(&examples).map(check).collect()
     }
 
+    /// The first caller who contradicts an expectation, and gains calls or did not contradict it under a former policy, in words.
+    pub fn new_contradiction(
+        &self,
+        expectation: &Expectation,
+        known: &Known,
+        former: &Self,
+        former_known: &Known,
+        gaining: &HashSet<&RuleCaller>,
+    ) -> Option<String> {
+        let mut principals = self.principals();
+        principals.retain(|principal| {
+            gaining.contains(&caller_of(self, principal))
+                || former
+                    .contradiction(expectation, former_known, std::slice::from_ref(principal), None)
+                    .is_none()
+        });
+        let of_example = |policy: &Self, known| {
+            let (policy, examples) = policy.with_examples(std::slice::from_ref(&expectation.caller));
+            policy.contradiction(expectation, known, &examples, None)
+        };
+        let found = self.contradiction(expectation, known, &principals, None);
+        if found.is_some() || of_example(former, former_known).is_some() {
+            return found;
+        }
+        of_example(self, known)
+    }
+
     /// The first of these callers who contradicts an expectation, in words.
     pub fn contradiction(
         &self,
