@@ -269,6 +269,29 @@ test("a changed tool is compared and accepted", async () => {
   assertNoComplaints(page, "accepting a changed tool");
 });
 
+test("a rule asks only after a read, and the request names that read", async () => {
+  const page = await loggedIn(browser, node, { route: "/access/rules" });
+  await page.getByRole("button", { name: "Add rule" }).click();
+  const dialog = page.getByRole("dialog", { name: "Add access rule" });
+  await dialog.getByLabel("Require approval").check();
+  await enter(dialog, "Callers", "user:ada");
+  await enter(dialog, "Servers", "crm");
+  await enter(dialog, "Only after reading from", "crm");
+  await screenshot(page, "approvals-after-rule");
+  await dialog.getByRole("button", { name: "Add", exact: true }).click();
+  await page.getByRole("region", { name: "Access rules" }).getByText("after reading from crm").waitFor();
+
+  assert.equal((await callTool("find_customer", { name: "Contoso" })).status, 200);
+  const call = decidedCall("find_customer", { name: "Fabrikam" });
+  await visit(page, "/approvals");
+  const request = page.getByRole("article").filter({ hasText: "This call could pass on a result of find_customer on crm" });
+  await request.waitFor();
+  await assertAccessibleOnAllScreens(page, "approvals-after");
+  await request.getByRole("button", { name: /^Approve/ }).click();
+  assert.equal((await call).status, 200);
+  assertNoComplaints(page, "a rule with an earlier read");
+});
+
 longTest("the pages with approvals and guards fit on every screen", async () => {
   const page = await loggedIn(browser, node);
   for (const [name, route] of Object.entries({ "approvals-decided": "/approvals", "guards-listed": "/access/guards" })) {

@@ -6,6 +6,7 @@ import { join } from "node:path";
 import { json } from "node:stream/consumers";
 import { after, before, test } from "node:test";
 import { assertAccessibleOnAllScreens, assertNoComplaints, launch, loggedIn, visit } from "./support/browser.js";
+import { longTest } from "./support/long.js";
 import { assertEventually, servers, TroupeNode } from "./support/node.js";
 
 const RESULTS = { "server/discover": { supportedVersions: ["2026-07-28"], capabilities: { tools: {} } }, "tools/list": { tools: [] } };
@@ -49,6 +50,17 @@ test("a user learns why a server is red, without its message and without options
   await page.getByRole("region", { name: "Entries" }).getByRole("listitem").first().getByText("/filesystem").waitFor();
   await assertAccessibleOnAllScreens(page, "remedies-user-catalog");
   assertNoComplaints(page, "a user");
+});
+
+longTest("the pages of a user fit on every screen while servers fail", async () => {
+  await node.cli("user", "add", "ada");
+  await node.send("PUT", "/api/v1/limits/daily", { calls: 5_000, per: "day", user: "ada" });
+  const page = await loggedIn(browser, node, {}, (await node.send("POST", "/api/v1/keys", { name: "laptop", role: "user", user: "ada" })).key);
+  for (const route of ["/chat", "/registry", "/registry/servers/crm", "/registry/servers/wiki", "/registry/virtual", "/accounts", "/approvals", "/keys", "/limits", "/documents"]) {
+    await visit(page, route);
+    await assertAccessibleOnAllScreens(page, `user${route.replaceAll("/", "-")}`);
+  }
+  assertNoComplaints(page, "the pages of a user");
 });
 
 test("an operator is told which remedies need an administrator", async () => {

@@ -57,6 +57,7 @@ export type { DeadLetter } from "./wire/DeadLetter";
 export type { DeadLetters } from "./wire/DeadLetters";
 export type { Difference } from "./wire/Difference";
 export type { Document } from "./wire/Document";
+export type { EarlierRead } from "./wire/EarlierRead";
 export type { Era } from "./wire/Era";
 export type { ExitReason } from "./wire/ExitReason";
 export type { FlowEvent } from "./wire/FlowEvent";

@@ -1,5 +1,5 @@
 // Access rules as text. Pure.
-import type { NewAccessRule, ToolAnnotation } from "../types";
+import type { EarlierRead, NewAccessRule, ToolAnnotation } from "../types";
 import type { Known } from "./known";
 
 export const ANNOTATIONS: Record<ToolAnnotation, string> = {
@@ -29,9 +29,16 @@ export function approversText({ approvers = [], in_person }: Partial<NewAccessRu
 }
 
 /** What else must be true of a call, such as "only read-only tools; if arguments.amount > 100". */
-export function conditionText({ annotations = [], condition }: NewAccessRule): string {
+export function conditionText({ annotations = [], after = [], condition }: NewAccessRule): string {
   const marks = annotations.map((annotation) => ANNOTATIONS[annotation]).join(" or ");
-  return [marks && `only ${marks} tools`, condition && `if ${condition}`].filter(Boolean).join("; ");
+  return [marks && `only ${marks} tools`, after.length > 0 && `after reading from ${after.join(" or ")}`, condition && `if ${condition}`].filter(Boolean).join("; ");
+}
+
+/** What a caller has received, such as "a result of read_file on drive". */
+export function readText({ server, tool }: EarlierRead): string {
+  if (!server) return "data of unknown origin";
+  if (tool) return `a result of ${tool} on ${server}`;
+  return server === "troupe" ? "a document or the screen" : `data from ${server}`;
 }
 
 /** A time as the value of a `datetime-local` field. */

@@ -15,6 +15,7 @@ export type GuardDraft = {
   timeoutMs: number | null;
   allowWhenUnavailable: boolean;
   resultBytes: number | null;
+  holdsNewTools: boolean;
   servers: string[];
   tools: string[];
 };
@@ -43,6 +44,7 @@ export function draftOf(guard?: Guard): GuardDraft {
     timeoutMs: webhook?.timeout_ms ?? null,
     allowWhenUnavailable: webhook?.when_unavailable === "allow",
     resultBytes: definition.keep_results_over_bytes ?? RESULT_BYTES,
+    holdsNewTools: definition.hold_new_tools ?? false,
     servers,
     tools,
   };
@@ -80,6 +82,7 @@ export function definitionOf(draft: GuardDraft): GuardDefinition {
     ...(kind === "webhook" && { webhook }),
     ...(kind === "large_results" && { keep_results_over_bytes: resultBytes ?? RESULT_BYTES }),
     ...(kind === "changed_tools" && { hold_changed_tools: true }),
+    ...(kind === "changed_tools" && draft.holdsNewTools && { hold_new_tools: true }),
   };
 }
 
@@ -93,7 +96,7 @@ export function guardText(definition: GuardDefinition): string {
     find: actions[action],
     webhook: `${isOnlyApprovals ? "Requests approval from" : "Sends calls to"} ${webhook?.url}`,
     large_results: `Replaces results over ${size(definition.keep_results_over_bytes ?? 0)} with links`,
-    changed_tools: "Blocks changed tools until you accept the changes",
+    changed_tools: `Blocks changed ${definition.hold_new_tools ? "and new " : ""}tools until you accept the changes`,
   }[kindOf(definition)];
 }
 

@@ -41,4 +41,8 @@ keep_results_over_bytes?: number,
 /**
  * Hide and refuse tools whose definition has changed, until an administrator accepts the new definition.
  */
-hold_changed_tools?: boolean, };
+hold_changed_tools?: boolean, 
+/**
+ * With `hold_changed_tools`: also hold the tools that a server adds or renames after its first list.
+ */
+hold_new_tools?: boolean, };

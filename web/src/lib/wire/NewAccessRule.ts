@@ -40,6 +40,11 @@ annotations?: Array<ToolAnnotation>,
  */
 condition?: string, 
 /**
+ * Only for the effects `ask` and `deny`: apply the rule only to a key, client or conversation that has received a result of
+ * one of these servers. `troupe` stands for documents, screens and stored results, and `*` for any characters.
+ */
+after?: Array<string>, 
+/**
  * Purpose of the rule. Callers whose call the rule denies see this text.
  */
 note?: string, 

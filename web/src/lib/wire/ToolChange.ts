@@ -13,7 +13,7 @@ server: string,
  */
 tool: string, 
 /**
- * The accepted definition: title, description, schemas and annotations.
+ * The accepted definition: title, description, schemas and annotations. Empty for a new tool.
  */
 accepted: unknown, 
 /**

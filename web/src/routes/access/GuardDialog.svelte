@@ -83,6 +83,7 @@
     </div>
   {:else}
     <p class="text-muted text-sm leading-relaxed">Troupe accepts the current definitions of all tools. If a server later changes the description, schemas or annotations of a tool, Troupe blocks the tool until you accept the new definition.</p>
+    <label class="flex items-center gap-2 text-sm"><input type="checkbox" bind:checked={draft.holdsNewTools} />Also block what a server adds or renames</label>
   {/if}
   {#if draft.kind === "find" || draft.kind === "webhook"}
     <fieldset>

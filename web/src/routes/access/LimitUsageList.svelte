@@ -28,7 +28,6 @@
         <th scope="col" class="num">Used</th>
         <th scope="col" class="num">Left</th>
         <th scope="col" class="num">Renews</th>
-        {#if session.may("admin")}<th scope="col"><span class="sr-only">Actions</span></th>{/if}
       </tr>
     </thead>
     <tbody>
@@ -40,11 +39,11 @@
             {#if limit.left === 0}<StatusBadge status="used_up" />{/if}
             <span class="text-muted block text-xs">{limitText(limit.definition)}{limit.shared ? ", shared with other users" : ""}</span>
             <span class="text-muted block text-xs">{conditionsText({ ...limit.definition, key: limit.key })}</span>
+            {#if session.may("admin")}<a class="btn btn-small mt-1.5" href="{href}&edit=true" aria-label="Edit {limit.name}">Edit</a>{/if}
           </td>
           <td class="num">{amountText(limit.used)}</td>
           <td class={["num", limit.left === 0 && "text-bad font-medium"]}>{amountText(limit.left)}</td>
-          <td class="num text-muted whitespace-nowrap">{limit.renews_at ? moment(limit.renews_at) : "–"}</td>
-          {#if session.may("admin")}<td class="w-0"><a class="btn btn-small" href="{href}&edit=true" aria-label="Edit {limit.name}">Edit</a></td>{/if}
+          <td class="num text-muted">{limit.renews_at ? moment(limit.renews_at) : "–"}</td>
         </tr>
       {/each}
     </tbody>

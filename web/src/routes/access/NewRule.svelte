@@ -31,6 +31,7 @@
   let servers = $state<string[]>(before?.servers ?? []);
   let tools = $state<string[]>(before?.tools ?? []);
   let annotations = $state<ToolAnnotation[]>(before?.annotations ?? []);
+  let after = $state<string[]>(before?.after ?? []);
   let condition = $state(before?.condition ?? "");
   let note = $state(before?.note ?? "");
   let knownTools = $state.raw<string[]>([]);
@@ -46,6 +47,7 @@
     ...(annotations.length > 0 && { annotations }),
     ...(chosenEffect === "ask" && approvers.length > 0 && { approvers }),
     ...(chosenEffect === "ask" && inPerson && { in_person: true }),
+    ...(chosenEffect !== "allow" && after.length > 0 && { after }),
     ...(condition.trim() && { condition: condition.trim() }),
     ...(note.trim() && { note: note.trim() }),
   });
@@ -101,8 +103,17 @@
         <label class="flex items-center gap-2 text-sm"><input type="checkbox" {value} bind:group={annotations} />{text}</label>
       {/each}
     </div>
-    <p id="{id}-annotations-hint" class="hint">Optional. Restricts the rule to tools with a selected annotation. Tools without annotations count as destructive.</p>
+    <p id="{id}-annotations-hint" class="hint">Optional. Restricts the rule to tools with a selected annotation. Tools without annotations count as destructive and open world.</p>
   </fieldset>
+  {#if chosenEffect !== "allow"}
+    <ListField
+      label="Only after reading from"
+      bind:values={after}
+      known={session.may("admin") ? known.servers : session.me?.owns}
+      placeholder="always"
+      hint="Optional. The rule applies only to a key, client or chat that has received a result of one of these servers. “troupe” stands for documents, screens and stored results."
+    />
+  {/if}
   <div>
     <label class="label" for="{id}-condition">Condition</label>
     <input id="{id}-condition" class="field font-mono text-xs" autocomplete="off" spellcheck="false" placeholder="arguments.amount > 100" aria-describedby="{id}-condition-hint" bind:value={condition} />

@@ -2,6 +2,7 @@
   // A tool call that requires approval: caller, tool and arguments, and the decision.
   import { tick } from "svelte";
   import { link } from "svelte-spa-router";
+  import { readText } from "$lib/access/rules";
   import { approvals } from "$lib/approvals/approvals.svelte";
   import { callerText, canDecide, progressText } from "$lib/approvals/requests";
   import { moment } from "$lib/format";
@@ -72,6 +73,7 @@
     </div>
     {#if exists || approval.state !== "pending"}<StatusBadge status={approval.state} />{:else}<StatusBadge status="closed" />{/if}
   </div>
+  {#if approval.after}<p class="text-warn text-sm font-medium break-words">This call could pass on {readText(approval.after)} ({moment(approval.after.at)}).</p>{/if}
   <ArgumentList value={approval.arguments} />
   {#if exists && approval.state === "pending"}
     <p class="text-sm break-words" aria-live="polite">{progressText(approval)}</p>

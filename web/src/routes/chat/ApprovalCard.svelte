@@ -2,6 +2,7 @@
   // Asks the person to approve calls that may change something. Shows all that will be sent.
   import ShieldQuestion from "@lucide/svelte/icons/shield-question-mark";
   import { SvelteSet } from "svelte/reactivity";
+  import { readText } from "$lib/access/rules";
   import { allowableTools } from "$lib/chat/calls";
   import { now } from "$lib/clock.svelte";
   import { count } from "$lib/format";
@@ -37,6 +38,11 @@
         <span class="min-w-0 break-words"><code class="font-mono text-xs font-semibold">{call.tool}</code> <span class="text-muted">on {call.server}{call.needs_approval || call.may_change ? "" : " (read-only)"}{call.in_script ? ", from a script" : ""}</span></span>
       </svelte:element>
       <ArgumentList value={call.arguments} whole />
+      {#if call.after}
+        <p class="text-warn font-medium break-words">This call could pass on {readText(call.after)}.</p>
+      {:else if call.has_untyped_url}
+        <p class="text-warn font-medium">You did not type this URL, and it could carry data from this chat.</p>
+      {/if}
       {#if call.may_repeat}<p class="text-warn font-medium">This call may repeat a change that was already made.</p>{/if}
       {#if call.replaces}
         <p class="text-warn break-words">This call replaces the whole text of {call.replaces.file}{call.replaces.certain ? "" : " if the file exists"}.</p>
