@@ -47,6 +47,9 @@ pub enum SecretCommand {
     ///
     /// The cluster's certificate authority stays, so a person with a removed node's data folder can pose as a member and get the
     /// new key. First block their access to the port for nodes; if you cannot, create a new cluster.
+    ///
+    /// Another cluster then needs a backup's passphrase to restore secrets. Without `vault.passphrase_file`, a node's `vault.keys`
+    /// works as --key-file too.
     RotateKey,
 }
 

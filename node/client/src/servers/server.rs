@@ -190,6 +190,9 @@ pub struct AddArgs {
     /// With auto, a call runs in its client's generation if the server has a URL, --stateless or --sharing per_session. A shared
     /// process is legacy, so that it can ask all clients during a call. Choose modern for tools that return
     /// `input_required`, and for tasks of 2026-07-28.
+    ///
+    /// A question of a legacy process does not name its call, so it fails if several clients' calls keep running. A server that
+    /// keeps state for each session keeps none for modern clients, and cannot ask them during a call; choose legacy for it.
     #[arg(long, value_name = "GENERATION", value_parser = generation, help_heading = headings::SHARING)]
     generation: Option<McpGeneration>,
     /// Maximum number of concurrent calls per connection [default: upstream.calls_in_flight_max in cluster.toml].
@@ -205,7 +208,8 @@ pub struct AddArgs {
     /// never passed on.
     ///
     /// Up to 16 headers are sent with calls, reads, prompts and requests about tasks, but not with handshakes, lists
-    /// and health checks. A client cannot replace a --header.
+    /// and health checks. A client cannot replace a --header. A passed header proves nothing, because the client chooses its
+    /// value. A server can rely on the caller's name in a --header only if nothing but Troupe can reach it.
     #[arg(long = "pass-header", value_name = "NAME", conflicts_with = "command", help_heading = headings::URL)]
     pass_headers: Vec<String>,
     /// Connect to --url with server-sent events, the older HTTP transport of MCP [default: streamable HTTP, with
