@@ -205,7 +205,10 @@ async fn corrections_outlast_an_export_and_an_upgrade_at_another_cluster() {
     let install =
         format!("catalog install greeter --version 1.0.0 --env API_TOKEN={TOKEN} --set FILE={notes}/new.db");
     let remedy = format!("--allow-write {notes}");
-    assert_has(&run(&node, &install).await.failed(), &["/notes/new.db", &remedy]);
+    assert_has(
+        &run(&node, &install).await.failed(),
+        &["/notes/new.db", &format!("allow the server to write to {notes}")],
+    );
     let installed = run(&node, &format!("{install} {remedy} -- --read-only")).await;
     assert_has(&installed.stderr, &[&remedy, "--allow-host HOST"]);
     installed.ok();
