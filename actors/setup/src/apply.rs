@@ -108,25 +108,17 @@ impl Setups {
             return Err(SetupError::PlanChanged);
         }
         plan.report.notes.extend(notes);
+        // A dry run without changes is how a scheduled job checks the cluster.
+        if request.dry_run && plan.report.changes.is_empty() {
+            plan.report
+                .failed_expectations
+                .append(&mut plan.broken_expectations);
+        }
+        plan.report.notes.append(&mut plan.broken_expectations);
         if request.strict {
             acceptance::apply(&mut plan.report, &request.accept, &accepted);
         }
-        let changed = match changes.drain().filter(|_| !request.dry_run) {
-            None => None,
-            Some(TreeChange::Everything) => Some(Conflict {
-                tree: "all".to_owned(),
-                key: String::new(),
-            }),
-            Some(TreeChange::Keys(keys)) => {
-                let matters = |tree: &str| !BUSY_TREES.contains(&tree);
-                keys.into_iter()
-                    .find(|changed| matters(&changed.tree))
-                    .map(|changed| Conflict {
-                        tree: changed.tree,
-                        key: changed.key,
-                    })
-            }
-        };
+        let changed = changes.drain().filter(|_| !request.dry_run).and_then(conflict_of);
         changed.map_or(Ok(plan), |conflict| Err(WriteError::Conflict(conflict).into()))
     }
 
@@ -172,6 +164,23 @@ impl Setups {
         }
         Ok(())
     }
+}
+
+/// The change of the cluster that outdates a plan, if there is one.
+fn conflict_of(change: TreeChange) -> Option<Conflict> {
+    let TreeChange::Keys(keys) = change else {
+        return Some(Conflict {
+            tree: "all".to_owned(),
+            key: String::new(),
+        });
+    };
+    let changed = keys
+        .into_iter()
+        .find(|changed| !BUSY_TREES.contains(&changed.tree.as_str()))?;
+    Some(Conflict {
+        tree: changed.tree,
+        key: changed.key,
+    })
 }
 
 fn check_request(request: &ApplySetup) -> Result<(), SetupError> {

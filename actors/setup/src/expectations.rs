@@ -106,21 +106,23 @@ pub(super) struct Transition<'a> {
 }
 
 impl Transition<'_> {
-    /// Holds the change against the expectations of the files, and against the stored ones.
+    /// Holds the change against the expectations of the files, and against the stored ones. Returns those of the files that
+    /// were broken already, in words.
     pub fn check(
         self,
         wanted: &Setup,
         files: &Files,
         sources: &BTreeMap<Id, SourceRecord>,
         report: &mut SetupReport,
-    ) {
+    ) -> Vec<String> {
+        let mut already_broken = Vec::new();
         let (mut failed, mut notes) = (Vec::new(), Vec::from_iter(take_changes(report)));
         for (name, verdict) in self.verdicts_after(&wanted.expectations) {
             if let Verdict::Broken(reason) = verdict {
                 let line = |text| files.in_words(&Fault::at(&[TABLE, &name], text));
                 match self.broken_by_change(&name, &wanted.expectations[&name], &reason, &report.access) {
                     Some(reason) => failed.push(line(format!("does not hold: {reason}"))),
-                    None => notes.push(line(format!(
+                    None => already_broken.push(line(format!(
                         "did not hold before this change, and still does not: {reason}"
                     ))),
                 }
@@ -179,6 +181,8 @@ impl Transition<'_> {
             .failed_expectations
             .extend(failed.into_iter().take(LINES_MAX));
         report.notes.extend(notes.into_iter().take(LINES_MAX));
+        already_broken.truncate(LINES_MAX);
+        already_broken
     }
 
     /// Why this change breaks an expectation that does not hold afterwards; `None` if it was as broken before.

@@ -27,6 +27,8 @@ pub struct Plan {
     pub after: Setup,
     /// Whether the change has OpenAPI documents or gRPC descriptors that are not stored yet.
     pub has_new_descriptions: bool,
+    /// The expectations of the files that were broken already, in words.
+    pub(super) broken_expectations: Vec<String>,
     pub(super) draft: Draft,
     pub(super) batch: RecordBatch,
 }
@@ -114,7 +116,7 @@ impl Setups {
             let lost = self.belongings_lost(&draft, &former_policy);
             report.risks = risks_of(&transition, &report.access, &doubts, &lost);
         }
-        transition.check(wanted, files, &sources, &mut report);
+        let broken_expectations = transition.check(wanted, files, &sources, &mut report);
 
         let mut batch = draft.take_batch()?;
         let owned = sources_after(order, &draft, &sources, &objects, &objects_after);
@@ -127,6 +129,7 @@ impl Setups {
             before,
             after,
             has_new_descriptions: false,
+            broken_expectations,
             draft,
             batch,
         })

@@ -137,6 +137,7 @@ async fn a_broken_expectation_refuses_only_a_change_that_breaks_it_further() {
         &apply(&node, &text, &[]).await.ok(),
         &["did not hold before", "1 added"],
     );
+    assert_eq!(apply(&node, &text, &["--dry-run"]).await.code, Some(1));
     let worse = text.replace(r#"["group:hr"]"#, r#"["group:hr", "group:interns"]"#);
     assert_has(
         &apply(&node, &worse, &[]).await.failed(),
