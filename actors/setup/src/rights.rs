@@ -106,15 +106,15 @@ fn delegated(group: &GroupSetup) -> Vec<String> {
 }
 
 /// A gain that the impact cannot show.
-pub(super) struct Gain {
+pub(super) struct GainedRight {
     pub text: String,
     /// The table and name of the user or group, if it gains a role or a delegation.
     pub promoted: Option<(&'static str, String)>,
 }
 
-pub(super) fn gained(before: &Setup, after: &Setup) -> Vec<Gain> {
+pub(super) fn gained(before: &Setup, after: &Setup) -> Vec<GainedRight> {
     let mut gains = Vec::new();
-    let mut add = |promoted, text| gains.push(Gain { text, promoted });
+    let mut add = |promoted, text| gains.push(GainedRight { text, promoted });
     let is_active = |user: &&UserSetup| user.is_deactivated != Some(true);
     for (name, user) in after.users.iter().filter(|(_, user)| is_active(user)) {
         let former = before.users.get(name).filter(is_active);

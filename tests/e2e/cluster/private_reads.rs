@@ -75,7 +75,7 @@ async fn a_read_at_one_node_holds_the_four_ways_out_at_another() {
     run(&cluster.nodes[0], RULE).await;
     let reading = cluster.leader().await;
     let sending = (reading + 1) % 3;
-    let key = new_key(&cluster.nodes[0], "ordinary").await;
+    let key = new_key(&cluster.nodes[reading], "ordinary").await;
     assert_eq!(ordinary_calls_held(&cluster.nodes[reading], &key).await, 0);
     assert_eq!(
         ordinary_calls_held(&cluster.nodes[sending], &key).await,
@@ -84,7 +84,7 @@ async fn a_read_at_one_node_holds_the_four_ways_out_at_another() {
     );
 
     for kills in [false, true] {
-        let key = new_key(&cluster.nodes[sending], &format!("agent-{kills}")).await;
+        let key = new_key(&cluster.nodes[reading], &format!("agent-{kills}")).await;
         assert_eq!(
             held(&cluster.nodes[reading], &key, "drive__read_file", json!({})).await,
             None
@@ -92,7 +92,7 @@ async fn a_read_at_one_node_holds_the_four_ways_out_at_another() {
         if kills {
             cluster.kill(reading).await;
             cluster.wait_settled().await;
-            // Of the administrator's key, which is marked by the last of them.
+            // Waits for the servers. Only the last call marks the administrator's key.
             for (server, tool) in ORDINARY.iter().filter_map(|name| name.split_once("__")) {
                 first_answer(&cluster.nodes[sending].api, server, tool, &json!({})).await;
             }

@@ -15,7 +15,7 @@ use troupe_store::StoreError;
 use troupe_store::replicated::{TreeChange, TreeFeed};
 
 use super::calling::approval::ApprovalPolicy;
-use super::calling::received::{Received, stored_reads};
+use super::calling::received::{ReceivedData, stored_reads};
 use super::calling::scope;
 use super::calling::toolbox::TurnTools;
 use super::defaults;
@@ -94,8 +94,8 @@ impl ConversationContext {
     }
 
     /// What the conversation with these turns has received.
-    pub fn received<'a>(&self, id: ConversationId, turns: impl Iterator<Item = &'a Turn>) -> Received {
-        let mut received = Received::in_turns(turns);
+    pub fn received<'a>(&self, id: ConversationId, turns: impl Iterator<Item = &'a Turn>) -> ReceivedData {
+        let mut received = ReceivedData::in_turns(turns);
         received.reads.extend(stored_reads(&self.trees.contents, id));
         for read in &mut received.reads {
             read.check_server(|server| self.services.router.is_registered(server));
@@ -115,7 +115,7 @@ impl ConversationContext {
         id: ConversationId,
         scope: &Scope,
         principal: &Principal,
-        received: Received,
+        received: ReceivedData,
         deadline: Deadline,
     ) -> TurnTools {
         let mut tools = self.tools(scope, principal, deadline).await;

@@ -14,7 +14,7 @@ use troupe_store::WriteError;
 
 use super::actor::ConversationActor;
 use super::calling::files::keep_files;
-use super::calling::received::{Received, store_reads};
+use super::calling::received::{ReceivedData, store_reads};
 use super::calling::script::{Stage, StageHost};
 use super::responding::{check, wait_for_servers};
 use super::results::keeping::{Keeping, with_whole_result};
@@ -49,7 +49,7 @@ struct CallWork {
     start: Start,
     scope: Scope,
     principal: Principal,
-    received: Received,
+    received: ReceivedData,
     deadline: Deadline,
     extras: CallExtras,
 }

@@ -78,7 +78,7 @@ pub struct RestoreSummary {
 }
 
 /// The records to write, without what was withdrawn until they were prepared.
-struct Attempt {
+struct RestoreAttempt {
     source: RecordSource,
     image: File,
     spared: Spared,
@@ -187,7 +187,7 @@ impl Backups {
         mut source: RecordSource,
         by: &Principal,
         undoes_withdrawals: bool,
-    ) -> Result<Attempt, BackupError> {
+    ) -> Result<RestoreAttempt, BackupError> {
         // Before the filter, so that each withdrawal is known to the filter or breaks a guard.
         let guards = self.access.withdrawal_guards()?;
         let mut filter = self
@@ -199,7 +199,7 @@ impl Backups {
             Ok((written, source, filter))
         });
         let ((image, documents_without_files), source, filter) = rewritten.await?;
-        Ok(Attempt {
+        Ok(RestoreAttempt {
             spared: self.spared(by, filter.prepare_removals().await?, guards),
             source,
             image,
@@ -211,7 +211,7 @@ impl Backups {
     /// Begins again when a key or user has changed meanwhile. What an earlier attempt has written then counts as unchanged.
     async fn write_records(
         &self,
-        mut attempt: Attempt,
+        mut attempt: RestoreAttempt,
         by: &Principal,
         undoes_withdrawals: bool,
         deadline: Deadline,

@@ -91,7 +91,9 @@ fn is_rule_covered(former: &NewAccessRule, before: &Setup, after: &Setup) -> boo
     let mut part = former.clone();
     for caller in &former.callers {
         let mut names = vec![RuleCaller::Everyone, caller.clone()];
-        if let RuleCaller::User(name) = caller {
+        if let RuleCaller::User(name) = caller
+            && before.users.contains_key(name)
+        {
             let Some(user) = after.users.get(name) else {
                 continue;
             };

@@ -32,7 +32,7 @@ pub(super) enum Receiver {
 }
 
 #[derive(Debug, PartialEq)]
-enum Data<'a> {
+enum FlowData<'a> {
     Secret(SecretName),
     ClientHeader(&'a str),
     /// Tokens of callers, which the identity provider issues for this audience.
@@ -64,11 +64,11 @@ struct Flow<'a> {
     table: &'static str,
     name: &'a str,
     receiver: Receiver,
-    data: Data<'a>,
+    data: FlowData<'a>,
 }
 
 pub(super) fn risks(before: &Setup, after: &Setup) -> Vec<SetupRisk> {
-    let mut former: HashMap<Receiver, Vec<Data<'_>>> = HashMap::new();
+    let mut former: HashMap<Receiver, Vec<FlowData<'_>>> = HashMap::new();
     for flow in flows_of(before) {
         former.entry(flow.receiver).or_default().push(flow.data);
     }
@@ -86,7 +86,7 @@ pub(super) fn risks(before: &Setup, after: &Setup) -> Vec<SetupRisk> {
         {
             continue;
         }
-        if let Data::Own(server, own) = &data {
+        if let FlowData::Own(server, own) = &data {
             let Some(former_receiver) = before.servers.get(*server).and_then(receiver_of) else {
                 continue;
             };
@@ -127,7 +127,7 @@ fn flows_of(setup: &Setup) -> Vec<Flow<'_>> {
                 "guards",
                 name,
                 address(&webhook.url, None),
-                Data::Checked {
+                FlowData::Checked {
                     place: *place,
                     servers: &guard.servers,
                     tools: &guard.tools,
@@ -142,7 +142,7 @@ fn flows_of(setup: &Setup) -> Vec<Flow<'_>> {
             .map(ClearText::expose)
             .flat_map(secrets_in)
             .chain(model.api_key_secret.clone());
-        for data in secrets.map(Data::Secret).chain([Data::Conversations]) {
+        for data in secrets.map(FlowData::Secret).chain([FlowData::Conversations]) {
             add("language_models", name, address(&model.url, None), data);
         }
     }
@@ -157,14 +157,14 @@ fn flows_of(setup: &Setup) -> Vec<Flow<'_>> {
                 "catalogs",
                 name,
                 address(&catalog.url, None),
-                Data::Secret(secret),
+                FlowData::Secret(secret),
             );
         }
     }
     flows
 }
 
-fn of_server<'a>(name: &'a str, server: &'a NewServer) -> Vec<(Receiver, Data<'a>)> {
+fn of_server<'a>(name: &'a str, server: &'a NewServer) -> Vec<(Receiver, FlowData<'a>)> {
     let Some(receiver) = receiver_of(server) else {
         return Vec::new();
     };
@@ -174,28 +174,28 @@ fn of_server<'a>(name: &'a str, server: &'a NewServer) -> Vec<(Receiver, Data<'a
         rows.extend(document_url.map(|url| {
             (
                 address(url, server.ca_certificate.as_ref()),
-                Data::Secret(secret.clone()),
+                FlowData::Secret(secret.clone()),
             )
         }));
-        rows.push((receiver.clone(), Data::Secret(secret)));
+        rows.push((receiver.clone(), FlowData::Secret(secret)));
     }
     rows.extend(
         server
             .pass_headers
             .iter()
-            .map(|header| (receiver.clone(), Data::ClientHeader(header))),
+            .map(|header| (receiver.clone(), FlowData::ClientHeader(header))),
     );
     rows.extend(
         server
             .token_audience
             .iter()
-            .map(|audience| (receiver.clone(), Data::Tokens(audience))),
+            .map(|audience| (receiver.clone(), FlowData::Tokens(audience))),
     );
     if has_own_credentials(server) {
-        rows.push((receiver.clone(), Data::Own(name, ServerData::Credentials)));
+        rows.push((receiver.clone(), FlowData::Own(name, ServerData::Credentials)));
     }
     if matches!(receiver, Receiver::Address { .. }) {
-        rows.push((receiver, Data::Own(name, ServerData::Calls)));
+        rows.push((receiver, FlowData::Own(name, ServerData::Calls)));
         return rows;
     }
     // Unlike a secret, calls follow a program to its next version and its other arguments.
@@ -206,7 +206,7 @@ fn of_server<'a>(name: &'a str, server: &'a NewServer) -> Vec<(Receiver, Data<'a
         .chain(launcher)
         .map(|word| without_version(word))
         .collect();
-    rows.push((Receiver::Program(program), Data::Own(name, ServerData::Calls)));
+    rows.push((Receiver::Program(program), FlowData::Own(name, ServerData::Calls)));
     let mut reached = Vec::new();
     if let Some(sandbox) = &server.sandbox {
         reached.extend(sandbox.allow_read.iter().map(|path| ServerData::Read(path)));
@@ -224,7 +224,7 @@ fn of_server<'a>(name: &'a str, server: &'a NewServer) -> Vec<(Receiver, Data<'a
     rows.extend(
         reached
             .into_iter()
-            .map(|data| (Receiver::Process, Data::Own(name, data))),
+            .map(|data| (Receiver::Process, FlowData::Own(name, data))),
     );
     rows
 }
@@ -360,7 +360,7 @@ fn has_own_credentials(server: &NewServer) -> bool {
             .any(|(name, value)| !value.is_template() && names_credential(name))
 }
 
-impl Data<'_> {
+impl FlowData<'_> {
     fn includes(&self, other: &Self) -> bool {
         match (self, other) {
             (
@@ -410,7 +410,7 @@ impl fmt::Display for Receiver {
     }
 }
 
-impl fmt::Display for Data<'_> {
+impl fmt::Display for FlowData<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Secret(name) => write!(f, "the secret {name}"),

@@ -11,7 +11,7 @@ use troupe_protocol::approval::{Approval, ApprovalRule};
 use troupe_protocol::error::Code;
 use troupe_protocol::time::Timestamp;
 
-use super::received::Received;
+use super::received::ReceivedData;
 use crate::calls::CallFailure;
 use crate::tools::Arguments;
 use crate::tools::document::ToolDocument;
@@ -93,7 +93,11 @@ impl ApprovalPolicy {
     }
 
     /// The caller as the gate must see it in a conversation.
-    pub(in crate::conversation) fn caller_with(&self, caller: &Principal, received: &Received) -> Principal {
+    pub(in crate::conversation) fn caller_with(
+        &self,
+        caller: &Principal,
+        received: &ReceivedData,
+    ) -> Principal {
         Principal {
             earlier_reads: self
                 .access
@@ -109,7 +113,7 @@ impl ApprovalPolicy {
         &self,
         tool: &ToolDocument,
         caller: &Principal,
-        received: &Received,
+        received: &ReceivedData,
     ) -> Option<EarlierRead> {
         let access = self.access.load();
         if !access.depends_on_reads() {

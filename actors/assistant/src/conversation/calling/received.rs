@@ -19,14 +19,14 @@ use crate::tools::{SERVER_NAME, ToolDocument};
 const READ_RESOURCE: &str = "read_resource";
 
 #[derive(Debug, Clone, Default)]
-pub(in crate::conversation) struct Received {
+pub(in crate::conversation) struct ReceivedData {
     /// The last read of each server.
     pub reads: Vec<EarlierRead>,
     /// The person's messages that may have a URL.
     messages: Vec<String>,
 }
 
-impl Received {
+impl ReceivedData {
     pub fn in_turns<'a>(turns: impl Iterator<Item = &'a Turn>) -> Self {
         let mut received = Self::default();
         for turn in turns {

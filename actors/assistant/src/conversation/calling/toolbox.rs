@@ -12,7 +12,7 @@ use troupe_protocol::approval::Approval;
 use troupe_protocol::error::{Code, Problem};
 
 use super::approval::ApprovalPolicy;
-use super::received::Received;
+use super::received::ReceivedData;
 use crate::calls::{CallExtras, FormAsker, ToolCaller};
 use crate::responder::{Read, Toolbox};
 use crate::router::RouterHandle;
@@ -55,7 +55,7 @@ pub(in crate::conversation) struct TurnTools {
     pub policy: ApprovalPolicy,
     pub principal: Principal,
     /// A script adds to it.
-    pub received: Mutex<Received>,
+    pub received: Mutex<ReceivedData>,
     pub caller: Arc<dyn ToolCaller>,
     /// Gets the forms of calls that read.
     pub forms: Option<FormAsker>,
