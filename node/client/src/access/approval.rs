@@ -75,7 +75,8 @@ fn decision(approved: bool, reason: Option<String>) -> CallApprovalDecision {
 }
 
 fn in_words(approvals: Vec<CallApproval>) -> String {
-    let mut table = Table::new(&[
+    let with_reads = approvals.iter().any(|approval| approval.after.is_some());
+    let mut headings = vec![
         "id",
         "state",
         "caller",
@@ -85,15 +86,16 @@ fn in_words(approvals: Vec<CallApproval>) -> String {
         "expires",
         "approved by",
         "waits for",
-        "after",
-    ]);
+    ];
+    headings.extend(with_reads.then_some("after"));
+    let mut table = Table::new(&headings);
     for approval in approvals {
         let state = match (approval.state, approval.can_decide) {
             (CallApprovalState::Pending, true) => "needs your decision".to_owned(),
             (state, _) => state.to_string(),
         };
         let (approved_by, waits_for) = (approval.approved_by(), approval.waits_for());
-        table.row([
+        let cells = [
             approval.id.to_string(),
             state,
             approval.user.unwrap_or(approval.caller),
@@ -103,8 +105,9 @@ fn in_words(approvals: Vec<CallApproval>) -> String {
             approval.expires_at.to_string(),
             or_dash(approved_by),
             or_dash(waits_for),
-            or_dash(approval.after),
-        ]);
+        ];
+        let after = with_reads.then(|| or_dash(approval.after));
+        table.row(cells.into_iter().chain(after));
     }
     table.or("no calls require approval")
 }
