@@ -117,10 +117,11 @@ describe("setup", () => {
     const [plan, applied] = ["Plan", "Applied"].map((name) => page.getByRole("status", { name }));
     await choose(page, { "team.toml": "[groups.support]\n[users.grace]\n" });
     await plan.getByText("dry run: 2 to add, 0 to change, 0 to remove").waitFor();
-    await node.send("POST", "/api/v1/groups", { name: "meanwhile" });
+    await node.send("POST", "/api/v1/users", { name: "grace" });
     await press(page, "Apply this plan");
     await page.getByRole("alert").getByText("review a new dry run").waitFor();
     assert.ok(!(await groups()).includes("support"));
+    await node.send("DELETE", "/api/v1/users/grace");
     page.complaints = page.complaints.filter((complaint) => !complaint.includes("Failed to load resource"));
     await press(page, "Show plan");
     await press(page, "Apply this plan");
