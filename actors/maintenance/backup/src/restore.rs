@@ -120,6 +120,7 @@ impl Backups {
         let source = RecordSource {
             backup,
             origin: examined.header.origin.clone(),
+            audit_head: examined.census.audit_head.clone(),
             secrets,
             available_files: self.files_available(&examined).await,
         };
@@ -191,7 +192,7 @@ impl Backups {
         // Before the filter, so that each withdrawal is known to the filter or breaks a guard.
         let guards = self.access.withdrawal_guards()?;
         let mut filter = self
-            .restore_filter(&source.origin, by, undoes_withdrawals)
+            .restore_filter(&source.origin, source.audit_head.clone(), by, undoes_withdrawals)
             .await?;
         let folder = self.store.folder().to_owned();
         let rewritten = in_background(move || {

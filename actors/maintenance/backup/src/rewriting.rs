@@ -7,6 +7,7 @@ use std::io::{BufWriter, Seek, Write};
 use troupe_assistant::documents;
 use troupe_cluster::log::{BackupHeader, ImageWriter};
 use troupe_identity::access::RestoreFilter;
+use troupe_policy::audit::ChainHead;
 use troupe_secrets::vault::backup::SecretsRestore;
 use troupe_store::BlobId;
 use troupe_store::replicated::{RecordChange, chunk_of_records, records_of_chunk};
@@ -21,6 +22,7 @@ const CHUNK_BYTES: usize = 96 * 1024;
 pub(crate) struct RecordSource {
     pub backup: Opened,
     pub origin: BackupHeader,
+    pub audit_head: Option<ChainHead>,
     pub secrets: SecretsRestore,
     pub available_files: HashSet<BlobId>,
 }

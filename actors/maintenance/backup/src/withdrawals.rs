@@ -4,7 +4,7 @@
 
 use troupe_cluster::log::BackupHeader;
 use troupe_identity::access::RestoreFilter;
-use troupe_policy::audit::{Act, BY_RESTORE, NewAuditEvent};
+use troupe_policy::audit::{Act, BY_RESTORE, ChainHead, NewAuditEvent};
 use troupe_policy::data_owner::failed;
 use troupe_policy::erasure::Erasure;
 use troupe_protocol::access::Principal;
@@ -21,13 +21,14 @@ impl Backups {
     pub(crate) async fn restore_filter(
         &self,
         origin: &BackupHeader,
+        audit_head: Option<ChainHead>,
         by: &Principal,
         undoes_withdrawals: bool,
     ) -> Result<RestoreFilter, BackupError> {
         self.log.linearize(Deadline::within(WRITE_WITHIN)).await?;
         let mut withdrawals = self
             .audit_log
-            .withdrawals_since(origin.made_at)
+            .withdrawals_since(origin.made_at, audit_head)
             .await
             .map_err(failed)?;
         withdrawals.are_complete &= origin.authority == self.authority;
@@ -40,7 +41,11 @@ impl Backups {
         made_at: Timestamp,
         by: &Principal,
     ) -> Result<KeptWithdrawals, BackupError> {
-        let afterwards = self.audit_log.withdrawals_since(made_at).await.map_err(failed)?;
+        let afterwards = self
+            .audit_log
+            .withdrawals_since(made_at, None)
+            .await
+            .map_err(failed)?;
         let erasing = async {
             Act::begin(NewAuditEvent::new(by, "cluster.restore", "").detail(BY_RESTORE));
             let (mut kept, mut erased) = filter.finish();

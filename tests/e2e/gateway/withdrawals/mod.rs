@@ -118,6 +118,22 @@ async fn a_restore_undoes_a_removal_and_keeps_withdrawals_unless_it_is_told_othe
 }
 
 #[tokio::test]
+async fn a_rotation_just_before_the_backup_is_no_later_withdrawal() {
+    let (node, _upstream) = shop(NodeOptions::default()).await;
+    run(&node, "user add ada").await;
+    add_key(&node, "laptop", "ada").await;
+    let rotated = node.cli(&["key", "rotate", "laptop"]).await.ok();
+    let file = node.scratch().join("cluster.backup").display().to_string();
+    run(&node, &format!("backup {file}")).await;
+    run(&node, "user remove ada").await;
+    let printed = run(&node, &format!("restore {file} --replace-everything")).await;
+    assert!(
+        may_call(&node.api.with_key(Some(rotated.trim()))).await,
+        "{printed}"
+    );
+}
+
+#[tokio::test]
 async fn a_running_restore_undoes_no_withdrawal() {
     let (node, _upstream) = shop(NodeOptions::default()).await;
     let mut withdrawals = Vec::new();
@@ -147,7 +163,7 @@ async fn a_running_restore_undoes_no_withdrawal() {
 }
 
 #[tokio::test]
-async fn an_activation_by_scim_without_effect_is_reported() {
+async fn scim_lifts_its_own_deactivation_after_two_restores_but_not_an_administrators() {
     let Some(office) = Office::start().await else {
         return;
     };
@@ -162,6 +178,12 @@ async fn an_activation_by_scim_without_effect_is_reported() {
     for file in [older, newer] {
         run(node, &format!("restore {file} --replace-everything")).await;
     }
+    assert_eq!(ada.calls().await, [false; 3]);
+    office.scim.set_active(&path, true).await;
+    assert!(may_call(&ada.credentials[2].api).await);
+
+    run(node, "user deactivate ada").await;
+    office.scim.set_active(&path, false).await;
     office.scim.set_active(&path, true).await;
     assert_eq!(ada.calls().await, [false; 3]);
     let status = run(node, "status").await;

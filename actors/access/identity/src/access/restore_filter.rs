@@ -146,18 +146,21 @@ impl RestoreFilter {
             }
             if user.is_deactivated && !self.undoes_withdrawals {
                 self.trees.directory.bar_accounts(&mut batch, user)?;
+                self.trees.directory.provisioned.put_absent(&mut batch, user)?;
             }
         }
         self.trees.write(batch).await?;
-        let mut barred = self.trees.directory.barred_records()?;
+        let mut spared = self.trees.directory.barred_records()?;
         if self.undoes_withdrawals {
-            barred.retain(|(_, account)| {
+            spared.retain(|(_, account)| {
                 account
                     .parse()
                     .is_ok_and(|user| self.withdrawals.erased.contains(&user))
             });
+        } else {
+            spared.extend(self.trees.directory.provisioned.absent_records(&self.staying)?);
         }
-        Ok(barred.into_iter().chain(self.deletions.clone()).collect())
+        Ok(spared.into_iter().chain(self.deletions.clone()).collect())
     }
 
     /// What has stayed withdrawn, and the users who must be erased again.

@@ -9,6 +9,7 @@ use troupe_runtime::Deadline;
 use troupe_store::replicated::WRITE_WITHIN;
 
 use super::messages::look_up;
+use super::record::ChainHead;
 use super::restore::BY_RESTORE;
 use super::{AuditError, AuditHandle};
 use crate::erasure::{self, user_of_pseudonym};
@@ -36,7 +37,7 @@ impl Withdrawals {
     }
 
     fn of(mut events: Vec<AuditEvent>, since: Timestamp) -> Self {
-        events.sort_by_key(|event| event.at);
+        events.sort_by_key(|event| (event.at, event.id));
         let mut found = Self::default();
         let mut removals = HashSet::new();
         for event in events.iter().filter(|event| event.action == "user.remove") {
@@ -87,24 +88,38 @@ fn former<'a>(event: &'a AuditEvent, field: &str) -> Option<&'a str> {
 }
 
 impl AuditHandle {
-    /// Reads the whole chain.
+    /// Reads the whole chain. `backed_up` is its head in the backup.
     ///
     /// # Errors
     /// When the store fails.
-    pub async fn withdrawals_since(&self, since: Timestamp) -> Result<Withdrawals, AuditError> {
+    pub async fn withdrawals_since(
+        &self,
+        since: Timestamp,
+        backed_up: Option<ChainHead>,
+    ) -> Result<Withdrawals, AuditError> {
         self.flush(Deadline::within(WRITE_WITHIN)).await?;
         let chain = self.chain().clone();
         look_up(move || {
-            let mut events = Vec::new();
+            let mut recent = HashMap::new();
             let mut reaches_back = false;
             for record in chain.records.scan_prefix("") {
-                for event in record?.1.into_events() {
-                    reaches_back |= event.at <= since.plus(TIME_TOLERANCE);
-                    if since <= event.at.plus(TIME_TOLERANCE) && ACTIONS.contains(&event.action.as_str()) {
-                        events.push(event);
-                    }
+                let (_, record) = record?;
+                reaches_back |= record.common.at <= since.plus(TIME_TOLERANCE);
+                if since <= record.common.at.plus(TIME_TOLERANCE) {
+                    let id = record.common.id;
+                    let previous = record.previous.clone();
+                    let events = record
+                        .into_events()
+                        .filter(|event| ACTIONS.contains(&event.action.as_str()));
+                    recent.insert(id, (previous, Vec::from_iter(events)));
                 }
             }
+            // The backup has the effects of its own entries, whatever their time.
+            let mut link = backed_up.and_then(|head| head.last);
+            while let Some((previous, _)) = link.and_then(|link| recent.remove(&link.id)) {
+                link = previous;
+            }
+            let events = recent.into_values().flat_map(|(_, events)| events).collect();
             let mut found = Withdrawals::of(events, since);
             found.are_complete = reaches_back;
             for record in erasure::open_trees(&chain.store).scan_prefix("") {

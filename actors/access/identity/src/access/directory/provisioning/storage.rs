@@ -13,6 +13,8 @@ use crate::access::AccessError;
 
 /// By `user/ID`, `group/ID` and `deleted/ID`. The last are users whom the provider has deleted, and who are still users of Troupe.
 const RECORDS_TREE: &str = "provisioned";
+/// Begins the key of an inactive user whom a restore has removed. Only restores read that record.
+const ABSENT: &str = "absent/";
 /// The record that has a unique value, so that two nodes cannot give the value to two records.
 const VALUES_TREE: &str = "provisioned_values";
 /// Stands for the name of a group in Troupe among the unique values.
@@ -217,10 +219,15 @@ impl ProvisionedTrees {
         if change.tree == RECORDS_TREE
             && let Some(mut record) = change.value::<Record>()?
         {
+            if change.key.starts_with(ABSENT) {
+                return Ok(None);
+            }
             if present(&deleted_key(record.id))?.is_some() {
                 return Ok((change.key == deleted_key(record.id)).then_some(change));
             }
-            if let Some(later) = present(&format!("user/{}", record.id))?.filter(|later| later.is_inactive) {
+            let later =
+                present(&format!("user/{}", record.id))?.or(present(&format!("{ABSENT}{}", record.id))?);
+            if let Some(later) = later.filter(|later| later.is_inactive) {
                 record.is_inactive = true;
                 record.suspended = later.suspended;
                 record.attributes.insert("active".to_owned(), false.into());
@@ -228,6 +235,28 @@ impl ProvisionedTrees {
             }
         }
         Ok(Some(change))
+    }
+
+    /// Remembers who has deactivated a user whom a restore removes, for a later restore that brings the user back.
+    pub fn put_absent(&self, batch: &mut RecordBatch, user: &User) -> Result<(), StoreError> {
+        if let Some(mut record) = self.of_user(user)? {
+            record.attributes.clear();
+            self.records
+                .put_into(batch, &format!("{ABSENT}{}", record.id), &record)?;
+        }
+        Ok(())
+    }
+
+    /// The records of [`Self::put_absent`] whose users are not among these, by tree and key.
+    pub fn absent_records(&self, users: &HashSet<UserId>) -> Result<Vec<(String, String)>, StoreError> {
+        let mut absent = Vec::new();
+        for record in self.records.scan_prefix(ABSENT) {
+            let (key, record) = record?;
+            if !users.contains(&record.id) {
+                absent.push((RECORDS_TREE.to_owned(), key));
+            }
+        }
+        Ok(absent)
     }
 
     /// Takes a backup's user whom the provider has deleted out of the provider's groups. Returns the tree and key of the deletion.
@@ -258,9 +287,9 @@ impl ProvisionedTrees {
             self.require(batch, ProvisionedKind::User, &record.id.to_string())?;
             self.remove(batch, ProvisionedKind::User, &record);
         }
-        for id in ids_of(user) {
-            if self.records.contains(&deleted_key(id))? {
-                self.records.remove_into(batch, &deleted_key(id));
+        for key in ids_of(user).flat_map(|id| [deleted_key(id), format!("{ABSENT}{id}")]) {
+            if self.records.contains(&key)? {
+                self.records.remove_into(batch, &key);
             }
         }
         Ok(())
