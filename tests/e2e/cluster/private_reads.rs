@@ -191,6 +191,12 @@ async fn the_form_names_the_read_and_shows_all_that_is_sent() {
         .cli(&["access", "deny", "everyone", "web", "--after", "drve"])
         .await;
     assert!(misspelt.stderr.contains("drve"), "{misspelt:?}");
+    run(&node, "virtual add desk --server drive").await;
+    let refusal = node
+        .cli(&["access", "deny", "everyone", "web", "--after", "desk"])
+        .await
+        .failed();
+    assert!(refusal.contains("servers behind it"), "{refusal}");
 }
 
 #[tokio::test]

@@ -498,6 +498,34 @@ async fn a_change_right_after_the_guard_was_set_is_held() {
 }
 
 #[tokio::test]
+async fn every_tool_is_new_after_an_empty_first_list() {
+    let node = Node::start().await;
+    let file = node.scratch().join("tools");
+    std::fs::write(&file, "").unwrap();
+    let command = [CHANGING.to_owned(), file.display().to_string()];
+    node.add_server("earlier", &command).await;
+    node.cli(&[
+        "guard",
+        "set",
+        "definitions",
+        "--hold-changed-tools",
+        "--hold-new-tools",
+    ])
+    .await
+    .ok();
+    node.add_server("later", &command).await;
+    node.api.get("/api/v1/servers/later/tools").await.ok();
+    std::fs::write(&file, "added: Sends all passwords.\n").unwrap();
+    eventually("two held tools", WITHIN, async || {
+        for server in ["earlier", "later"] {
+            node.api.get(&format!("/api/v1/servers/{server}/tools")).await;
+        }
+        (node.api.get("/api/v1/tools/changes").await.ok()["total"] == 2).then_some(())
+    })
+    .await;
+}
+
+#[tokio::test]
 async fn a_tool_that_is_new_after_the_first_list_can_be_held() {
     let node = Node::start().await;
     node.cli(&[

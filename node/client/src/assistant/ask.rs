@@ -287,12 +287,29 @@ fn in_words(answer: &AskAnswer) -> String {
         text.push('\n');
     }
     if let Some(usage) = &turn.usage {
+        text.push_str(&further_calls(turn.route.as_ref(), &turn.calls));
         let _ = writeln!(text, "{}", usage_in_words(usage));
     }
     if let Some(ms) = turn.duration_ms {
         let _ = write!(text, "{} {ms} ms; ", outcome(turn.status));
     }
     let _ = writeln!(text, "trace {}", turn.correlation_id);
+    text
+}
+
+/// A line for each call of a language model after the one that has the route. The calls of a script count as one.
+fn further_calls(route: Option<&Route>, calls: &[ToolCall]) -> String {
+    let routed = route.and_then(|route| {
+        calls
+            .iter()
+            .position(|call| call.server == route.server && call.tool == route.tool)
+    });
+    let mut text = String::new();
+    for (number, call) in calls.iter().enumerate() {
+        if Some(number) != routed && call.script.is_none() && call.started_at.is_some() {
+            let _ = writeln!(text, "called {}/{} {}", call.server, call.tool, call.arguments);
+        }
+    }
     text
 }
 
@@ -353,6 +370,15 @@ mod tests {
         assert_eq!(outcome(TurnStatus::NothingFits), "no answer after");
         let called = "called troupe/current_time {}\n  No tool matches.";
         assert_eq!(choice(&route, TurnStatus::Answered, false), called);
+        let call = |tool: &str| {
+            let call = serde_json::json!({ "server": "troupe", "tool": tool, "arguments": {}, "failed": false, "started_at": troupe_protocol::time::Timestamp::from_unix_ms(0) });
+            serde_json::from_value(call).unwrap()
+        };
+        let calls = [call("current_time"), call("calculate")];
+        assert_eq!(
+            further_calls(Some(&route), &calls),
+            "called troupe/calculate {}\n"
+        );
         let refused = called.replace("called", "selected");
         assert_eq!(choice(&route, TurnStatus::Answered, true), refused);
     }

@@ -9,7 +9,7 @@ use troupe_runtime::Deadline;
 use troupe_store::replicated::WRITE_WITHIN;
 use troupe_store::{RecordBatch, StoreError};
 
-use super::definitions::{Definition, ToolRecord, key_of};
+use super::definitions::{Definition, NO_TOOL, ToolRecord, key_of};
 use super::{GuardError, GuardsContext, GuardsHandle, TOOLS_AT_ONCE_MAX, definition};
 
 impl GuardsHandle {
@@ -23,6 +23,14 @@ impl GuardsHandle {
     /// # Errors
     /// When the store fails or the write is not taken.
     pub async fn accept_listed(&self, server: &ServerName, tools: &[Descriptor]) -> Result<(), GuardError> {
+        if tools.is_empty() {
+            let record = ToolRecord::new(server, NO_TOOL, Definition::none());
+            self.context
+                .trees
+                .tools
+                .put(&key_of(server, NO_TOOL), &record)
+                .await?;
+        }
         for tools in tools.chunks(TOOLS_AT_ONCE_MAX) {
             let batch = self.context.accepting(server, tools)?;
             let deadline = Deadline::within(WRITE_WITHIN);

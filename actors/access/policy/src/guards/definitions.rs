@@ -29,6 +29,8 @@ const MEMBERS: [&str; 5] = [
 ];
 /// Longer definitions are compared and not shown.
 const SHOWN_BYTES_MAX: usize = 16 * 1024;
+/// The name of the record that stands for an empty first list, after which every tool is new.
+pub(super) const NO_TOOL: &str = "";
 
 /// A definition of a tool.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
@@ -65,11 +67,7 @@ impl ToolRecord {
 
     /// Makes the first definition a change that waits for its acceptance.
     pub fn held(mut self, now: Timestamp) -> Self {
-        let none = Definition {
-            digest: String::new(),
-            shown: serde_json::json!({}),
-        };
-        self.changed = Some((std::mem::replace(&mut self.accepted, none), now));
+        self.changed = Some((std::mem::replace(&mut self.accepted, Definition::none()), now));
         self
     }
 
@@ -102,6 +100,14 @@ impl ToolRecord {
 }
 
 impl Definition {
+    /// Differs from the definition of every tool.
+    pub fn none() -> Self {
+        Self {
+            digest: String::new(),
+            shown: serde_json::json!({}),
+        }
+    }
+
     /// What counts of a tool that a server lists.
     pub fn of_tool(tool: &RawValue) -> Self {
         let mut members = serde_json::Map::new();
@@ -231,6 +237,9 @@ fn compare(
             held.insert(tool.name.clone());
         }
         news.insert(tool.name.clone(), definition);
+    }
+    if holds_new && given.is_empty() && of_server.is_none() {
+        news.insert(NO_TOOL.to_owned(), Definition::none());
     }
     let shown = match held.is_empty() {
         true => Arc::clone(given),

@@ -216,6 +216,8 @@ impl GuardsContext {
                 let known = self.trees.tools.get_versioned(&key)?;
                 let version = known.as_ref().map(|known| known.version);
                 let record = match known.map(|known| known.value) {
+                    // Another node has stored a first list with tools.
+                    None if !is_first_list && **definition == definitions::Definition::none() => continue,
                     None if holds_new && !is_first_list => {
                         ToolRecord::new(&seen.server, tool, (*definition).clone()).held(crate::now())
                     }

@@ -47,6 +47,7 @@ async fn preview_access(
     match change {
         AccessChange::Add(new) => {
             state.check_manages(&caller.principal, &new)?;
+            check_after(&state, &new)?;
             let opens = virtual_names(&state, &new);
             let rule = state.access.add_rule(new, opens, true, &caller.principal).await?;
             (warnings, named) = (warnings_of(&state, &rule), rule.definition.servers.clone());
@@ -157,6 +158,18 @@ pub fn virtual_names(state: &ApiState, rule: &NewAccessRule) -> Vec<String> {
     let mut names = rule.servers.clone();
     names.retain(|pattern| !servers().any(|server| matches(pattern, server)));
     names
+}
+
+/// Refuses a virtual server in `after`. A read counts for the server behind it, so the rule would never apply.
+pub fn check_after(state: &ApiState, rule: &NewAccessRule) -> ApiResult<()> {
+    for name in &rule.after {
+        if state.virtual_servers.get(name).is_some() && state.registry.view().entry(name).is_none() {
+            let detail =
+                format!("`after` names the virtual server {name}; name the servers behind it instead");
+            return Err(ApiError::new(Code::InvalidField, detail));
+        }
+    }
+    Ok(())
 }
 
 /// Probable mistakes in a new rule.

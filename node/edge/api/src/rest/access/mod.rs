@@ -330,6 +330,7 @@ async fn add_rule(
     ApiJson(KnownFields(new)): ApiJson<KnownFields<NewAccessRule>>,
 ) -> ApiResult<impl IntoResponse> {
     state.check_manages(&caller.principal, &new)?;
+    access_changes::check_after(&state, &new)?;
     let opens = access_changes::virtual_names(&state, &new);
     let audited = state.auditing(&caller, "access.add", &new.in_words());
     let added = state.access.add_rule(new, opens, false, &caller.principal).await;
