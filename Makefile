@@ -84,8 +84,8 @@ test-planner: ## a real llama-server, and the language model in the node; needs 
 	fi; \
 	$(CARGO) build --workspace --bins && \
 	TROUPE_BIN="$(DEBUG_BIN)" $(CARGO) test --workspace --test assistant -- --ignored --nocapture providers::llama_server && \
-	CMAKE_PROJECT_INCLUDE="$(CURDIR)/actors/llm/engine.cmake" LLAMA_LIB_PROFILE=Release TROUPE_MODELS="$$models" \
-	    $(CARGO) test --workspace --features troupe-llm/engine --test planner -- --nocapture --test-threads=1
+	CMAKE_PROJECT_INCLUDE="$(CURDIR)/actors/assistant/embedded_llm/engine.cmake" LLAMA_LIB_PROFILE=Release TROUPE_MODELS="$$models" \
+	    $(CARGO) test --workspace --features troupe-embedded-llm/engine --test planner -- --nocapture --test-threads=1
 
 test-clients: ## MCP client libraries and agent frameworks through a node; needs setup and test-rust once
 	tests/setup frameworks
@@ -172,7 +172,7 @@ bench-homes: ## what copies of servers' files cost their callers and the network
 bench-company: ## 5,000 people, 500 servers and a million chats on 1, 3 and 5 nodes; needs 20 GB of disk
 	$(CARGO) run --profile dist -- bench company
 
-bench-tables: ## how many figures of PDF tables keep their row and name; needs ICDAR_FOLDER, see actors/reading/benches/pdf_tables.rs
+bench-tables: ## how many figures of PDF tables keep their row and name; needs ICDAR_FOLDER, see actors/assistant/reading/benches/pdf_tables.rs
 	ICDAR_FOLDER="$(or $(realpath $(ICDAR_FOLDER)),$(error $@ needs ICDAR_FOLDER=FOLDER))" \
 	    $(CARGO) bench --profile dist -p troupe-reading --bench pdf_tables
 

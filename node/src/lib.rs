@@ -20,7 +20,7 @@ mod trial_build;
 use std::process::ExitCode;
 use std::time::Duration;
 
-use troupe_models::onnx;
+use troupe_multimodal::onnx;
 
 /// How long the process waits at its end for a model that is being loaded.
 const MODELS_END_WITHIN: Duration = Duration::from_secs(5);

@@ -164,8 +164,8 @@ fn the_actors_know_nothing_of_http_servers() {
 
 #[test]
 fn the_phrasebook_only_responds() {
-    assert!(!dependencies("actors/assistant").contains(&"troupe-phrasebook".to_owned()));
-    let dependencies = dependencies("actors/phrasebook");
+    assert!(!dependencies("actors/assistant/conversation").contains(&"troupe-phrasebook".to_owned()));
+    let dependencies = dependencies("actors/assistant/phrasebook");
     for forbidden in [
         "tokio",
         "reqwest",
@@ -186,11 +186,11 @@ fn the_phrasebook_only_responds() {
         "std::env",
         "fs::read",
         "fs::write",
-        "troupe_assistant::conversation",
+        "troupe_conversation",
         "Handle",
     ];
     assert_absent(
-        "actors/phrasebook/src",
+        "actors/assistant/phrasebook/src",
         &io,
         "the phrasebook has no actor, store or I/O",
     );
@@ -201,7 +201,7 @@ fn the_phrasebook_only_responds() {
 fn crates_stay_small() {
     for folder in crates("") {
         // Rules grow one failing sentence at a time unless something stops them. Free wording is the job of a language model.
-        let lines_max = if folder == "actors/phrasebook" {
+        let lines_max = if folder == "actors/assistant/phrasebook" {
             16_900
         } else {
             32_000
@@ -210,7 +210,7 @@ fn crates_stay_small() {
         let lines: usize = sources.iter().map(|(_, code)| lines_of_code(code, "//")).sum();
         assert!(lines <= lines_max, "{folder} has {lines} lines of code");
     }
-    let data = fs::read_dir(root().join("actors/phrasebook/sentences")).expect("a folder");
+    let data = fs::read_dir(root().join("actors/assistant/phrasebook/sentences")).expect("a folder");
     let texts = data
         .flatten()
         .map(|file| fs::read_to_string(file.path()).expect("a text"));
@@ -232,6 +232,19 @@ fn compiled_packages(selection: &[&str]) -> BTreeSet<String> {
     lines.map(str::to_owned).collect()
 }
 
+#[test]
+fn the_mcp_edge_and_the_catalogue_do_not_wait_for_conversations() {
+    for package in ["troupe-edge-mcp", "troupe-catalog"] {
+        let compiled = compiled_packages(&["--package", package, "--edges", "normal"]);
+        let needs = |name| compiled.iter().any(|line| line.starts_with(name));
+        assert!(needs("troupe-words "), "{package}");
+        assert!(
+            !needs("troupe-conversation ") && !needs("troupe-documents "),
+            "{package}"
+        );
+    }
+}
+
 /// A feature that only the tests enable makes `make test` compile that dependency again, and all that depend on it.
 #[test]
 fn the_tests_reuse_the_dependencies_of_cargo_run() {
@@ -250,7 +263,6 @@ fn the_tests_reuse_the_dependencies_of_cargo_run() {
 fn folders_stay_readable() {
     let sources = [
         "actors/assistant",
-        "actors/phrasebook",
         "actors/access",
         "actors/calls",
         "actors/servers",

@@ -3,7 +3,7 @@
 
     fetch.py CATALOG FOLDER NAME…
 
-CATALOG is actors/models/src/models/catalog.json. A NAME is one of its models, or a folder of samples.sha256, which goes beside FOLDER.
+CATALOG is actors/assistant/multimodal/src/models/catalog.json. A NAME is one of its models, or a folder of samples.sha256, which goes beside FOLDER.
 Either all files arrive or none. Files that are there, with the right digest, are left alone.
 
 A file comes from its publisher's own package if PACKAGES names one, because many build machines reach only package registries, and

@@ -2,7 +2,6 @@
 
 use std::sync::Arc;
 
-use troupe_assistant::tools::document::ToolDocument;
 use troupe_identity::access;
 use troupe_protocol::server::NewServer;
 use troupe_protocol::setup::{ApplySetup, RiskKind, Setup, SetupFile};
@@ -10,6 +9,7 @@ use troupe_registry::origin_of;
 use troupe_runtime::Deadline;
 use troupe_store::replicated::{Conflict, WRITE_WITHIN};
 use troupe_store::{TreeChange, WriteError};
+use troupe_tools::document::ToolDocument;
 
 use crate::files::{Fault, Files};
 use crate::risks::acceptance;

@@ -3,9 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use troupe_assistant::documents::DocumentTrees;
+use troupe_documents::DocumentTrees;
 use troupe_identity::access::DirectoryDraft;
-use troupe_language_model::ModelsDraft;
 use troupe_policy::Known;
 use troupe_protocol::access::SecretName;
 use troupe_protocol::cluster::ClusterFormat;
@@ -14,6 +13,7 @@ use troupe_protocol::server::name::BUILTIN_SERVER;
 use troupe_protocol::server::{NewServer, ServerName};
 use troupe_protocol::setup::{Setup, UserSetup};
 use troupe_protocol::time::Timestamp;
+use troupe_provider_registry::ModelsDraft;
 use troupe_registry::{RegistryDraft, SetAside, VirtualServer};
 use troupe_store::RecordBatch;
 

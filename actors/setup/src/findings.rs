@@ -5,16 +5,16 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use troupe_assistant::tools::document::ToolDocument;
-use troupe_language_model::ModelsDraft;
 use troupe_policy::{Known, Policy};
 use troupe_protocol::access::{Principal, RuleEffect};
 use troupe_protocol::api::Severity;
 use troupe_protocol::server::NewServer;
 use troupe_protocol::setup::{Expectation, GroupSetup, Setup, UserSetup};
+use troupe_provider_registry::ModelsDraft;
 use troupe_registry::RegistryView;
 use troupe_registry::virtual_servers::VirtualServers;
 use troupe_store::replicated::TreeFeed;
+use troupe_tools::document::ToolDocument;
 
 use crate::expectations::{State, Verdict};
 use crate::files::{Fault, printable};

@@ -39,20 +39,20 @@ use std::sync::Arc;
 
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
-use troupe_assistant::tools::document::ToolDocument;
 use troupe_catalog::Catalogs;
 use troupe_identity::access::{AccessError, AccessHandle};
 use troupe_identity::issuer::Issuers;
-use troupe_language_model::{LanguageModelError, LanguageModelHandle};
 use troupe_limits::LimitsHandle;
 use troupe_policy::guards::GuardsHandle;
 use troupe_protocol::capacity::Capacity;
 use troupe_protocol::error::{Code, Coded};
 use troupe_protocol::setup::ManagedObject;
+use troupe_provider_registry::{LanguageModelError, LanguageModelHandle};
 use troupe_registry::{RegistryDraft, RegistryError, RegistryHandle, SecretSealer, VirtualServersHandle};
 use troupe_store::life_cycle::{Audit, LifeCycle, PersonalData, Restore};
 use troupe_store::replicated::staged_tree;
 use troupe_store::{ReplicatedTree, Store, StoreError, WriteError};
+use troupe_tools::document::ToolDocument;
 
 use draft::Draft;
 use files::Files;

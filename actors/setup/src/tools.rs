@@ -3,7 +3,6 @@
 use std::collections::HashMap;
 use std::sync::{Arc, LazyLock};
 
-use troupe_assistant::tools::document::ToolDocument;
 use troupe_policy::arguments_read_by;
 use troupe_protocol::access::{NewAccessRule, RuleEffect};
 use troupe_protocol::condition::may_have_argument;
@@ -11,6 +10,7 @@ use troupe_protocol::pattern::{matches, names_tool, without_server};
 use troupe_protocol::server::name::BUILTIN_SERVER;
 use troupe_protocol::setup::{Expectation, Setup};
 use troupe_protocol::virtual_server::VirtualKind;
+use troupe_tools::document::ToolDocument;
 
 use crate::files::{Fault, closest};
 

@@ -1,7 +1,7 @@
 //! `[speech]`, `[vision]` and `[embedding]`: endpoints that replace the node's own models.
 
 use serde::{Deserialize, Serialize};
-use troupe_models::embedding::OwnModel;
+use troupe_multimodal::embedding::OwnModel;
 
 use crate::{Bounded, HttpUrl, MINUTE_MS, Price, SECOND_MS, SpokenLanguage};
 

@@ -2,7 +2,7 @@
 
 use std::{collections::BTreeSet, path::Path};
 
-use troupe_models::embedding::OwnModel;
+use troupe_multimodal::embedding::OwnModel;
 use troupe_protocol::text::nearest;
 
 use crate::load::{load, parse};

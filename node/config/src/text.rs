@@ -1,7 +1,7 @@
 //! Texts with a fixed form. They are parsed while the file is read, so that errors name their place.
 
 use serde::{Deserialize, Deserializer, Serialize, de};
-use troupe_models::speech::language::Language;
+use troupe_multimodal::speech::language::Language;
 use troupe_protocol::cluster::NodeName;
 use troupe_protocol::language_model::ModelApi;
 

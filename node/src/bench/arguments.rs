@@ -3,13 +3,13 @@
 use std::{fmt::Write as _, path::PathBuf, process::ExitCode, sync::Arc, time::Duration};
 
 use clap::Args;
-use troupe_assistant::router::bench::parse_lines;
-use troupe_chat::{ChatClient, EndpointSettings};
 use troupe_client::error::CliError;
 use troupe_client::output::Output;
 use troupe_config::read_key_file;
 use troupe_phrasebook::routing::planner::bench::{self, ArgumentsFigures, ArgumentsReport, ToolLine};
 use troupe_phrasebook::routing::planner::{Planner, RulesPlanner};
+use troupe_providers::{ChatClient, EndpointSettings};
+use troupe_router::bench::parse_lines;
 use url::Url;
 
 use super::endpoint_planner::EndpointPlanner;

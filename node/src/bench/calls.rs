@@ -4,14 +4,14 @@ use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
 
 use serde_json::Value;
-use troupe_assistant::router::bench::{BenchError, Embed, QueryLine, RoutingReport};
-use troupe_assistant::router::index::dense::QuantizedVector;
-use troupe_assistant::router::index::meaning::QuestionTexts;
-use troupe_assistant::router::index::{Catalog, Query, Vectors};
-use troupe_assistant::router::selection;
-use troupe_assistant::tools::document::{ServerDocument, ToolDocument, ToolHints};
-use troupe_models::embedding::Vector;
+use troupe_multimodal::embedding::Vector;
 use troupe_phrasebook::routing;
+use troupe_router::bench::{BenchError, Embed, QueryLine, RoutingReport};
+use troupe_router::index::dense::QuantizedVector;
+use troupe_router::index::meaning::QuestionTexts;
+use troupe_router::index::{Catalog, Query, Vectors};
+use troupe_router::selection;
+use troupe_tools::document::{ServerDocument, ToolDocument, ToolHints};
 
 /// Tools that are ranked for a query, as in the chat.
 const RANKED_MAX: usize = 20;

@@ -4,12 +4,12 @@
 use std::{process::ExitCode, time::Instant};
 
 use clap::Args;
-use troupe_assistant::documents::index::{PassageText, SearchQuery, Segment, Vectors, search};
-use troupe_assistant::documents::passages::PassageLocation;
-use troupe_assistant::router::index::dense::whole;
 use troupe_bench::report::{Limit, Report, limits_table};
 use troupe_client::error::CliError;
 use troupe_client::output::Output;
+use troupe_documents::index::{PassageText, SearchQuery, Segment, Vectors, search};
+use troupe_documents::passages::PassageLocation;
+use troupe_router::index::dense::whole;
 
 use super::{retrieval::RetrievalArgs, show};
 

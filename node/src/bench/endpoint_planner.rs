@@ -8,15 +8,15 @@ use std::sync::Arc;
 
 use futures::future::BoxFuture;
 use serde_json::Value;
-use troupe_assistant::tools::schema;
-use troupe_chat::{
-    ChatClient, ChatMessage, ChatReply, ChatRequest, EndpointError, FunctionCall, FunctionTool,
-};
 use troupe_phrasebook::routing::planner::{
     Filled, Plan, PlanRequest, Planner, RulesPlanner, ValueSource, repair,
 };
 use troupe_protocol::routing::PlannerKind;
+use troupe_providers::{
+    ChatClient, ChatMessage, ChatReply, ChatRequest, EndpointError, FunctionCall, FunctionTool,
+};
 use troupe_runtime::Deadline;
+use troupe_tools::schema;
 
 /// Fills through the endpoint.
 pub struct EndpointPlanner {

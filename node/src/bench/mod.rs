@@ -31,7 +31,7 @@ use troupe_bench::{
 use troupe_client::error::CliError;
 use troupe_client::output::{Output, Table};
 use troupe_machine::data_dir_default;
-use troupe_models::files::folders_to_search;
+use troupe_multimodal::files::folders_to_search;
 
 #[derive(Debug, Subcommand)]
 pub enum BenchCommand {

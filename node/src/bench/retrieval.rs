@@ -7,12 +7,13 @@ use std::{
 };
 
 use clap::Args;
-use troupe_assistant::documents::bench::{self, RetrievalFigures, RetrievalReport, RowsFile};
-use troupe_assistant::router::bench::Embed;
 use troupe_client::error::CliError;
 use troupe_client::output::Output;
-use troupe_models::files::RERANKER;
-use troupe_models::reranking::CrossEncoder;
+use troupe_documents::bench;
+use troupe_documents::bench::{RetrievalFigures, RetrievalReport, RowsFile};
+use troupe_multimodal::files::RERANKER;
+use troupe_multimodal::reranking::CrossEncoder;
+use troupe_router::bench::Embed;
 
 use super::{
     model_folders,

@@ -10,19 +10,18 @@ use std::{
 
 use clap::Args;
 use tokio::runtime::Handle;
-use troupe_assistant::router::bench::figures::Scores;
-use troupe_assistant::router::bench::{
-    self, CatalogLine, Embed, QueryLine, RankingFigures, RoutingReport, TimeFigures,
-};
 use troupe_client::error::CliError;
 use troupe_client::output::Output;
 use troupe_config::{EmbeddingConfig, read_key_file};
-use troupe_models::embedding::endpoint::EndpointSettings;
-use troupe_models::embedding::model::EmbeddingModel;
-use troupe_models::embedding::{Embedder, Vector};
-use troupe_models::endpoint::Address;
-use troupe_models::endpoint::usage::Prices;
+use troupe_multimodal::embedding::endpoint::EndpointSettings;
+use troupe_multimodal::embedding::model::EmbeddingModel;
+use troupe_multimodal::embedding::{Embedder, Vector};
+use troupe_multimodal::endpoint::Address;
+use troupe_multimodal::endpoint::usage::Prices;
 use troupe_protocol::routing::ModelState;
+use troupe_router::bench;
+use troupe_router::bench::figures::Scores;
+use troupe_router::bench::{CatalogLine, Embed, QueryLine, RankingFigures, RoutingReport, TimeFigures};
 use url::Url;
 
 use super::calls::{self, Remembering};

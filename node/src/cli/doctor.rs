@@ -23,7 +23,7 @@ use troupe_client::output::{Output, Table, counted};
 use troupe_config as config;
 use troupe_config::{CLUSTER_LISTEN_DEFAULT, Config, Flags};
 use troupe_edge::certificates::CertificateFiles;
-use troupe_models::files::{HIBARI, KOKORO, MOONSHINE, ModelRequirement, PP_OCR, RERANKER, SILERO, VIT};
+use troupe_multimodal::files::{HIBARI, KOKORO, MOONSHINE, ModelRequirement, PP_OCR, RERANKER, SILERO, VIT};
 use troupe_outbound::programs::install_hint;
 use troupe_phrasebook::routing::planner::file;
 use troupe_protocol::routing::ModelState;

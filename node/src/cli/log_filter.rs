@@ -77,6 +77,16 @@ const MOVED_MODULES: &[(&str, &str)] = &[
     ("troupe_runtime::metrics", "troupe_runtime::actor::record"),
     ("troupe_runtime::supervisor", "troupe_runtime::actor::supervisor"),
     ("troupe_runtime::store", "troupe_store"),
+    ("troupe_assistant::calls", "troupe_tool_calls"),
+    ("troupe_assistant::router", "troupe_router"),
+    ("troupe_assistant::screen", "troupe_glazyr"),
+    ("troupe_assistant::documents", "troupe_documents"),
+    ("troupe_assistant::conversation", "troupe_conversation"),
+    ("troupe_assistant::builtin", "troupe_builtin"),
+    ("troupe_chat", "troupe_providers"),
+    ("troupe_language_model", "troupe_provider_registry"),
+    ("troupe_llm", "troupe_embedded_llm"),
+    ("troupe_models", "troupe_multimodal"),
 ];
 
 /// The filter for this text of the settings.

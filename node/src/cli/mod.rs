@@ -29,8 +29,7 @@ mod up;
 use std::{path::PathBuf, process::ExitCode};
 
 use clap::{CommandFactory, Parser, Subcommand, error::ErrorKind};
-use troupe_assistant::builtin::{calculator, script};
-use troupe_assistant::documents::parser_process;
+use troupe_builtin::{calculator, script};
 use troupe_client::access::{self, approval, audit, guard, key, limit, user};
 use troupe_client::assistant::{ask, document, language_model, screen};
 use troupe_client::client::Client;
@@ -41,6 +40,7 @@ use troupe_client::output::Output;
 use troupe_client::servers::{account, catalog, secret, server, setup, tool, virtual_server};
 use troupe_client::{Target, unknown_names};
 use troupe_connections::upstream::orphans;
+use troupe_documents::parser_process;
 
 use crate::bench::{self, BenchCommand};
 use readers::NodeReaders;

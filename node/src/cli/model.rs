@@ -16,7 +16,7 @@ use troupe_client::error::CliError;
 use troupe_client::output::{Output, Table};
 use troupe_config as config;
 use troupe_config::{Config, Flags};
-use troupe_models::models::{FetchError, Models};
+use troupe_multimodal::models::{FetchError, Models};
 use troupe_protocol::{
     error::Coded,
     model::{FetchStep, ModelInfo, ModelShelf},

@@ -6,7 +6,7 @@
 use std::net::SocketAddr;
 
 use troupe_adapters::openapi;
-use troupe_assistant::{conversation, documents, router, screen};
+
 use troupe_identity::access;
 use troupe_monitoring::{events, history};
 use troupe_policy::{approvals, audit, erasure, guards, kept};
@@ -38,22 +38,22 @@ pub fn open(store: &Store) -> Result<(), StoreError> {
     troupe_connections::upstream::open_trees(store);
     troupe_connections::upstream::StoredLists::open_tree(store);
     troupe_connections::upstream::StoredSessions::open_tree(store);
-    conversation::storage::ConversationTrees::open(store)?;
-    documents::open_trees(store)?;
+    troupe_conversation::storage::ConversationTrees::open(store)?;
+    troupe_documents::open_trees(store)?;
     erasure::open_trees(store);
     events::open_trees(store);
     guards::open_trees(store);
     history::open_trees(store);
     kept::open_trees(store)?;
     troupe_policy::read_marks::open_trees(store);
-    conversation::defaults::open_trees(store);
-    screen::open_trees(store)?;
-    troupe_language_model::open_trees(store);
+    troupe_conversation::defaults::open_trees(store);
+    troupe_glazyr::open_trees(store)?;
+    troupe_provider_registry::open_trees(store);
     troupe_limits::open_trees(store);
     openapi::Documents::new(store);
     troupe_placement::open_trees(store);
     troupe_registry::open_trees(store);
-    router::open_trees(store);
+    troupe_router::open_trees(store);
     troupe_calls::sessions::open_trees(store);
     troupe_setup::open_trees(store);
     vault::open_trees(store)?;

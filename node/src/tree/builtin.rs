@@ -3,22 +3,22 @@
 use std::{sync::Arc, time::Instant};
 
 use serde_json::{Value, json};
-use troupe_assistant::builtin::calculator::Calculator;
-use troupe_assistant::builtin::script::Scripts;
-use troupe_assistant::builtin::{Builtin, BuiltinServices, SERVER_NAME, document};
-use troupe_assistant::conversation::{ConversationsHandle, ToolboxServices};
-use troupe_assistant::documents::DocumentsHandle;
-use troupe_assistant::router::RouterHandle;
-use troupe_assistant::screen::GlazyrHandle;
+use troupe_builtin::calculator::Calculator;
+use troupe_builtin::script::Scripts;
+use troupe_builtin::{Builtin, BuiltinServices, SERVER_NAME, document};
 use troupe_calls::translation::instructions::{ServerInstructions, longer_than_share};
 use troupe_connections::health::Health;
 use troupe_connections::upstream::UpstreamsHandle;
-use troupe_models::vision::Vision;
+use troupe_conversation::{ConversationsHandle, ToolboxServices};
+use troupe_documents::DocumentsHandle;
+use troupe_glazyr::GlazyrHandle;
 use troupe_monitoring::history::HistoryHandle;
+use troupe_multimodal::vision::Vision;
 use troupe_policy::{Action, CallSource, PolicyHandle};
 use troupe_protocol::error::{Coded, Problem};
 use troupe_protocol::server::ServerName;
 use troupe_registry::{RegistryHandle, VirtualServersHandle};
+use troupe_router::RouterHandle;
 use troupe_runtime::System;
 
 use super::StartError;

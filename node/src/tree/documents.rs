@@ -2,15 +2,13 @@
 
 use std::sync::Arc;
 
-use troupe_assistant::documents::parser_process::DocumentParser;
-use troupe_assistant::documents::{
-    DocumentServices, DocumentsHandle, PassageSearch, QdrantSettings, ReadPicture,
-};
-use troupe_assistant::router::RouterHandle;
 use troupe_config::{Config, DocumentsConfig, read_key_file};
-use troupe_models::reranking::Reranker;
-use troupe_models::vision::{Priority, Vision};
+use troupe_documents::parser_process::DocumentParser;
+use troupe_documents::{DocumentServices, DocumentsHandle, PassageSearch, QdrantSettings, ReadPicture};
+use troupe_multimodal::reranking::Reranker;
+use troupe_multimodal::vision::{Priority, Vision};
 use troupe_policy::PolicyHandle;
+use troupe_router::RouterHandle;
 use troupe_runtime::ChildSpec;
 
 use super::{StartError, media::model_folders, services::ServiceDependencies};

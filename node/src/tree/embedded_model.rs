@@ -10,7 +10,7 @@ pub const HAS_ENGINE: bool = cfg!(feature = "embedded-llm");
 /// A planner with the model from the first of these folders that has it.
 #[cfg(feature = "embedded-llm")]
 pub fn embedded_planner(folders: &[PathBuf]) -> Option<Arc<dyn Planner>> {
-    use troupe_llm::LanguageModel;
+    use troupe_embedded_llm::LanguageModel;
     use troupe_phrasebook::routing::planner::{embedded::EmbeddedPlanner, file};
 
     let file = file::find(folders)?;

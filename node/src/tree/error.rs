@@ -2,11 +2,11 @@
 
 use std::{io, net::SocketAddr};
 
-use troupe_assistant::conversation::ConversationError;
 use troupe_cluster::ClusterStartError;
 use troupe_cluster::identity::IdentityError;
 use troupe_cluster::log::LogError;
 use troupe_config::ConfigError;
+use troupe_conversation::ConversationError;
 use troupe_identity::access::AccessError;
 use troupe_policy::audit::AuditError;
 use troupe_policy::call_records::CallRecordError;

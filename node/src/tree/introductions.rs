@@ -2,12 +2,12 @@
 
 use std::sync::Arc;
 
-use troupe_assistant::builtin::SERVER_NAME;
-use troupe_assistant::builtin::tools::DESCRIPTION;
-use troupe_assistant::conversation::model_services::{Introduction, IntroductionLookup};
-use troupe_assistant::router::KeptTools;
+use troupe_builtin::SERVER_NAME;
+use troupe_builtin::tools::DESCRIPTION;
 use troupe_connections::upstream::UpstreamsHandle;
+use troupe_conversation::model_services::{Introduction, IntroductionLookup};
 use troupe_registry::RegistryHandle;
+use troupe_router::KeptTools;
 use troupe_store::Store;
 
 /// Guards apply to instructions as they do at `/mcp`.

@@ -3,13 +3,13 @@
 use std::path::{Path, PathBuf};
 
 use troupe_config::{Config, read_key_file};
-use troupe_models::embedding::{self, Embedder};
-use troupe_models::endpoint::Address;
-use troupe_models::endpoint::usage::Prices;
-use troupe_models::files::{folder_to_fill, folders_to_search};
-use troupe_models::models::{ModelSettings, Models};
-use troupe_models::speech::{self, Speech};
-use troupe_models::vision::{self, Vision};
+use troupe_multimodal::embedding::{self, Embedder};
+use troupe_multimodal::endpoint::Address;
+use troupe_multimodal::endpoint::usage::Prices;
+use troupe_multimodal::files::{folder_to_fill, folders_to_search};
+use troupe_multimodal::models::{ModelSettings, Models};
+use troupe_multimodal::speech::{self, Speech};
+use troupe_multimodal::vision::{self, Vision};
 use troupe_store::Store;
 
 use super::StartError;

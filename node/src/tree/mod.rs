@@ -36,7 +36,7 @@ use std::sync::Arc;
 use crate::stored_trees;
 use secrecy::SecretString;
 use tokio::time::Instant;
-use troupe_assistant::conversation;
+
 use troupe_blobs::BlobService;
 use troupe_cluster::StartedCluster;
 use troupe_cluster::identity::NodeRecord;
@@ -279,12 +279,12 @@ async fn prepare(
             troupe_registry::TREES,
             vault::TREES,
             access::TREES,
-            conversation::TREES,
+            troupe_conversation::TREES,
         ]
         .concat();
         store.adopt_former_trees(&replicated).await?;
         let mut records = troupe_catalog::first_records(store)?;
-        records.append(conversation::defaults::first_records(store)?);
+        records.append(troupe_conversation::defaults::first_records(store)?);
         if let Some(first) = access::prepare(store, records).await? {
             return Ok(Some(first));
         }

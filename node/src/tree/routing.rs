@@ -2,22 +2,20 @@
 
 use std::{path::PathBuf, sync::Arc};
 
-use troupe_assistant::router::outcomes::Outcomes;
-use troupe_assistant::router::tool_prior::ToolPrior;
-use troupe_assistant::router::{
-    KeptTools, NodeServers, RouterHandle, RouterServices, RouterStorage, WorkShare,
-};
-use troupe_chat::connected::ConnectedModels;
-use troupe_chat::{ChatClient, EndpointSettings};
 use troupe_cluster::ClusterHandle;
 use troupe_config::{Config, RouterConfig, read_key_file};
 use troupe_connections::health::HealthHandle;
 use troupe_connections::upstream::UpstreamsHandle;
-use troupe_models::endpoint::usage::Prices;
+use troupe_multimodal::endpoint::usage::Prices;
 use troupe_phrasebook::routing::planner::{Planner, RulesPlanner};
 use troupe_policy::PolicyHandle;
 use troupe_protocol::{access::ToolAnnotations, cluster::MemberState, id::NodeId};
+use troupe_providers::connected::ConnectedModels;
+use troupe_providers::{ChatClient, EndpointSettings};
 use troupe_registry::RegistryHandle;
+use troupe_router::outcomes::Outcomes;
+use troupe_router::tool_prior::ToolPrior;
+use troupe_router::{KeptTools, NodeServers, RouterHandle, RouterServices, RouterStorage, WorkShare};
 use troupe_runtime::{ActorPath, ChildSpec, System};
 use troupe_store::Store;
 

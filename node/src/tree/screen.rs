@@ -2,16 +2,16 @@
 
 use std::sync::Arc;
 
-use troupe_assistant::conversation::ToolCaller;
-use troupe_assistant::router::RouterHandle;
-use troupe_assistant::screen::cdp::Cdp;
-use troupe_assistant::screen::reader::RuntimeSettings;
-use troupe_assistant::screen::servers::Servers;
-use troupe_assistant::screen::{self, Domains, GlazyrHandle, GlazyrServices, GlazyrSettings, Reader, Source};
 use troupe_blobs::BlobService;
 use troupe_config::{Config, GlazyrConfig, ScreenSource, read_key_file};
-use troupe_models::vision::Vision;
+use troupe_conversation::ToolCaller;
+use troupe_glazyr::cdp::Cdp;
+use troupe_glazyr::reader::RuntimeSettings;
+use troupe_glazyr::servers::Servers;
+use troupe_glazyr::{Domains, GlazyrHandle, GlazyrServices, GlazyrSettings, Reader, Source};
+use troupe_multimodal::vision::Vision;
 use troupe_protocol::{access::Role, id::NodeId};
+use troupe_router::RouterHandle;
 use troupe_runtime::{ActorPath, ChildSpec, System};
 use troupe_store::Store;
 
@@ -72,7 +72,7 @@ pub fn build(
         reader,
         node: ground.node,
     };
-    Ok(screen::child(system, path, services)?)
+    Ok(troupe_glazyr::child(system, path, services)?)
 }
 
 /// The configured browser, and the keys whose owners may see it.
@@ -81,9 +81,9 @@ fn browser(settings: &GlazyrConfig) -> Result<Option<Cdp>, String> {
         return Ok(None);
     };
     let viewers = settings.cdp_viewers.clone();
-    let may_see = Arc::new(move |look: &screen::Look| match viewers.is_empty() {
+    let may_see = Arc::new(move |look: &troupe_glazyr::Look| match viewers.is_empty() {
         true => look.principal.may(Role::Admin),
         false => viewers.contains(&look.principal.name),
     });
-    screen::browser(address, settings.redacted.clone(), may_see).map(Some)
+    troupe_glazyr::browser(address, settings.redacted.clone(), may_see).map(Some)
 }

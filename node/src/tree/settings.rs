@@ -3,7 +3,6 @@
 use std::{path::Path, sync::Arc, time::Duration};
 
 use secrecy::ExposeSecret;
-use troupe_assistant::conversation::{ApprovalPolicy, ConversationSettings, TurnLimits};
 use troupe_backup::ScheduleSettings;
 use troupe_calls::SessionLimits;
 use troupe_cluster::ClusterSettings;
@@ -16,6 +15,7 @@ use troupe_connections::upstream::{
     Installations, PackageLocks, ProcessLimits, ServerFiles, ServerSource, StoredLists, StoredSessions,
     TokenExchange, UpstreamSettings,
 };
+use troupe_conversation::{ApprovalPolicy, ConversationSettings, TurnLimits};
 use troupe_edge_api::rest::access::accounts::CALLBACK_PATH;
 use troupe_identity::issuer::{IssuerSettings, OwnClient, Provider};
 use troupe_policy::PolicyHandle;

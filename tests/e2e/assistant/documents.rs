@@ -13,8 +13,8 @@ use troupe_tests::{Api, Cluster, Node, NodeOptions, eventually, parts, process};
 
 /// Generous: a debug build on a machine with other work.
 const READ_WITHIN: Duration = Duration::from_secs(180);
-const HANDBOOK: &[u8] = include_bytes!("../../../actors/reading/samples/handbook.docx");
-const LOCKED: &[u8] = include_bytes!("../../../actors/reading/samples/locked.pdf");
+const HANDBOOK: &[u8] = include_bytes!("../../../actors/assistant/reading/samples/handbook.docx");
+const LOCKED: &[u8] = include_bytes!("../../../actors/assistant/reading/samples/locked.pdf");
 
 fn contract() -> Vec<u8> {
     let first = "Service agreement between Harbour Pilots Ltd and the Port of Bremen.\n\

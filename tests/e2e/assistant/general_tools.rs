@@ -16,8 +16,8 @@ use troupe_tests::{Api, Cluster, Node, NodeOptions, eventually, parts, process};
 
 use crate::documents::read;
 
-const HARVEST: &[u8] = include_bytes!("../../../actors/reading/samples/harvest.xlsx");
-const SCREENSHOT: &[u8] = include_bytes!("../../../actors/models/src/vision/pages/screen.png");
+const HARVEST: &[u8] = include_bytes!("../../../actors/assistant/reading/samples/harvest.xlsx");
+const SCREENSHOT: &[u8] = include_bytes!("../../../actors/assistant/multimodal/src/vision/pages/screen.png");
 const BELOW_100500: &str = "SELECT sum(amount) FROM orders WHERE order_id < 100500";
 
 /// A new user, at the API and at `/mcp`.

@@ -198,12 +198,12 @@ fn texts_use_standard_terms() {
     let mut sources = Vec::new();
     for folder in [
         "actors/access",
-        "actors/assistant/src",
+        "actors/assistant/conversation/src",
         "actors/calls",
         "actors/certificates",
         "actors/cluster/src",
-        "actors/language_model",
-        "actors/models/src",
+        "actors/assistant/provider_registry",
+        "actors/assistant/multimodal/src",
         "actors/monitoring",
         "actors/servers",
         "actors/setup",

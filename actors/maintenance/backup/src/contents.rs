@@ -4,7 +4,7 @@ use std::collections::HashSet;
 use std::io::{Read, Seek};
 
 use sha2::{Digest, Sha256};
-use troupe_assistant::documents;
+
 use troupe_cluster::log::OWN_TREES;
 use troupe_placement::SavedHome;
 use troupe_policy::audit::{ChainHead, HEAD_TREE};
@@ -43,7 +43,7 @@ impl Census {
             Ok(Some(vault::backup::BackedUp::Key(vault))) => self.vault = Some(vault),
             Ok(None) | Err(_) => {}
         }
-        if let Ok(Some(document)) = documents::backup::BackedUp::of(change) {
+        if let Ok(Some(document)) = troupe_documents::backup::BackedUp::of(change) {
             self.documents.push(document.files().cloned().collect());
         }
     }

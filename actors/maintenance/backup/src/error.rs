@@ -2,9 +2,9 @@
 
 use std::io;
 
-use troupe_assistant::documents::DocumentError;
 use troupe_cluster::ServiceError;
 use troupe_cluster::log::{ImageError, LogError};
+use troupe_documents::DocumentError;
 use troupe_identity::access::AccessError;
 use troupe_placement::PlacementError;
 use troupe_protocol::error::{Code, Coded};

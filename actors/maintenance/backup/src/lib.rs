@@ -28,8 +28,8 @@ mod write;
 
 use std::sync::Arc;
 
-use troupe_assistant::documents::DocumentsHandle;
 use troupe_cluster::log::LogHandle;
+use troupe_documents::DocumentsHandle;
 use troupe_identity::access::AccessHandle;
 use troupe_placement::PlacementHandle;
 use troupe_policy::audit::AuditHandle;

@@ -4,7 +4,6 @@ use std::collections::HashSet;
 use std::fs::File;
 use std::io::{BufWriter, Seek, Write};
 
-use troupe_assistant::documents;
 use troupe_cluster::log::{BackupHeader, ImageWriter};
 use troupe_identity::access::RestoreFilter;
 use troupe_policy::audit::ChainHead;
@@ -86,12 +85,12 @@ impl Rewriting {
         change: RecordChange,
         available: &HashSet<BlobId>,
     ) -> Result<RecordChange, String> {
-        let document = documents::backup::BackedUp::of(&change)?;
+        let document = troupe_documents::backup::BackedUp::of(&change)?;
         let restored = document.and_then(|document| document.restored(|id| available.contains(id)));
         let Some(restored) = restored else {
             return Ok(change);
         };
-        self.documents_without_files += u64::from(documents::backup::has_failed(&restored));
+        self.documents_without_files += u64::from(troupe_documents::backup::has_failed(&restored));
         change.with_value(&restored)
     }
 

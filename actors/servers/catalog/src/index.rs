@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, HashMap};
 
-use troupe_assistant::words::analysis::{RepeatedWords, terms};
+use troupe_words::analysis::{RepeatedWords, terms};
 
 /// BM25: how soon repetitions of a word stop counting, and how much a long text counts against it.
 const SATURATION: f32 = 1.2;

@@ -3,23 +3,26 @@
 use std::ops::Deref;
 use std::sync::{Arc, Weak};
 
-use troupe_assistant::router::{RouterHandle, outcomes::Outcomes};
-use troupe_assistant::{conversation::ConversationsHandle, documents::DocumentsHandle, screen::GlazyrHandle};
 use troupe_backup::BackupsHandle;
 use troupe_blobs::BlobService;
 use troupe_calls::{Gateway, SessionsHandle};
 use troupe_catalog::Catalogs;
 use troupe_compaction::CompactionHandle;
 use troupe_connections::health::HealthHandle;
+use troupe_conversation::ConversationsHandle;
+use troupe_documents::DocumentsHandle;
 use troupe_edge::{EdgeState, audited::LoggedReads};
-use troupe_language_model::LanguageModelHandle;
+use troupe_glazyr::GlazyrHandle;
 use troupe_limits::LimitsHandle;
-use troupe_models::{models::Models, speech::Speech, vision::Vision};
 use troupe_monitoring::{events::EventsHandle, history::HistoryHandle};
+use troupe_multimodal::{models::Models, speech::Speech, vision::Vision};
 use troupe_placement::PlacementHandle;
 use troupe_policy::{approvals::ApprovalsHandle, call_records::CallRecordsHandle, guards::GuardsHandle};
+use troupe_provider_registry::LanguageModelHandle;
 use troupe_registry::VirtualServersHandle;
 use troupe_removal::Removals;
+use troupe_router::RouterHandle;
+use troupe_router::outcomes::Outcomes;
 use troupe_runtime::OpaqueArc;
 use troupe_secrets::vault::VaultHandle;
 use troupe_setup::Setups;
@@ -108,7 +111,7 @@ impl ApiState {
 
     /// Whether a server is built in, or registered and enabled.
     pub(crate) fn is_in_service(&self, server: &str) -> bool {
-        server == troupe_assistant::builtin::SERVER_NAME
+        server == troupe_builtin::SERVER_NAME
             || self
                 .registry
                 .view()

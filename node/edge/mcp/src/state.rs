@@ -2,9 +2,9 @@
 
 use std::ops::Deref;
 
-use troupe_assistant::router::RouterHandle;
 use troupe_calls::{Gateway, SessionsHandle};
 use troupe_edge::EdgeState;
+use troupe_router::RouterHandle;
 use troupe_runtime::{OpaqueArc, Timers};
 
 use crate::streams::OpenStreams;

@@ -13,8 +13,8 @@ use http::header;
 use multer::Multipart;
 use strum::VariantNames;
 use troupe_edge::body::{BodyLimits, read_body_of};
-use troupe_models::speech::Transcript;
-use troupe_models::speech::language::{Language, Spoken};
+use troupe_multimodal::speech::Transcript;
+use troupe_multimodal::speech::language::{Language, Spoken};
 use troupe_protocol::{
     error::Code,
     openai::audio::{Segment, TranscriptFormat, Transcription, TranscriptionUsage, VerboseTranscription},
@@ -136,7 +136,7 @@ fn written(transcript: &Transcript, format: TranscriptFormat) -> Response {
         })
         .into_response(),
         TranscriptFormat::VerboseJson => {
-            let segment = |(id, part): (u32, &troupe_models::speech::SaidPart)| Segment {
+            let segment = |(id, part): (u32, &troupe_multimodal::speech::SaidPart)| Segment {
                 id,
                 start: part.seconds.start,
                 end: part.seconds.end,
@@ -179,7 +179,7 @@ fn clock(seconds: f32, point: char) -> String {
 #[cfg(test)]
 mod tests {
     #![allow(clippy::unwrap_used)]
-    use troupe_models::speech::SaidPart;
+    use troupe_multimodal::speech::SaidPart;
 
     use super::*;
 

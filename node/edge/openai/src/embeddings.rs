@@ -4,8 +4,8 @@ use axum::{Json, extract::State};
 use serde_json::Value;
 use tokio::time::timeout;
 use troupe_edge::ApiJson;
-use troupe_models::embedding::{EmbedError, Vector};
-use troupe_models::endpoint::EndpointError;
+use troupe_multimodal::embedding::{EmbedError, Vector};
+use troupe_multimodal::endpoint::EndpointError;
 use troupe_protocol::{
     error::Code,
     openai::{

@@ -5,8 +5,8 @@ use axum::{
     extract::{Path, State},
 };
 use troupe_edge::Caller;
-use troupe_models::embedding::OwnModel;
-use troupe_models::speech::language::Spoken;
+use troupe_multimodal::embedding::OwnModel;
+use troupe_multimodal::speech::language::Spoken;
 use troupe_protocol::{
     conversation::Scope,
     openai::models::{Model, ModelList},

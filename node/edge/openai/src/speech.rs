@@ -9,11 +9,11 @@ use bytes::Bytes;
 use futures::stream;
 use http::{HeaderValue, header};
 use troupe_edge::ApiJson;
-use troupe_models::speech::kokoro::Voice;
-use troupe_models::speech::sound::mp3::Mp3File;
-use troupe_models::speech::sound::opus::OpusFile;
-use troupe_models::speech::sound::{SPOKEN_HZ, pcm};
-use troupe_models::speech::{Priority, Speech, sentences};
+use troupe_multimodal::speech::kokoro::Voice;
+use troupe_multimodal::speech::sound::mp3::Mp3File;
+use troupe_multimodal::speech::sound::opus::OpusFile;
+use troupe_multimodal::speech::sound::{SPOKEN_HZ, pcm};
+use troupe_multimodal::speech::{Priority, Speech, sentences};
 use troupe_protocol::{error::Code, openai::audio::SpeechRequest};
 
 use super::{

@@ -4,12 +4,14 @@ use std::ops::Deref;
 use std::sync::Arc;
 
 use tokio::sync::Semaphore;
-use troupe_assistant::conversation::{ConversationsHandle, model_services::TokenMeter};
-use troupe_assistant::{documents::DocumentsHandle, router::RouterHandle};
 use troupe_calls::Gateway;
+use troupe_conversation::ConversationsHandle;
+use troupe_documents::DocumentsHandle;
 use troupe_edge::{EdgeState, body::BodyBudget};
-use troupe_models::speech::Speech;
+use troupe_multimodal::speech::Speech;
+use troupe_providers::meter::TokenMeter;
 use troupe_registry::VirtualServersHandle;
+use troupe_router::RouterHandle;
 use troupe_runtime::OpaqueArc;
 
 /// Maximum number of concurrent embedding requests; questions wait for the same model.

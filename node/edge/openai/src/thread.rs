@@ -1,7 +1,7 @@
 //! Identifies the conversation of a chat. The official clients send all messages with each question, but no ID. The model and the
 //! texts of both sides form the key of the conversation. Pure.
 
-use troupe_assistant::conversation::ThreadKey;
+use troupe_conversation::ThreadKey;
 use troupe_protocol::openai::question::{ChatQuestion, Speaker};
 
 /// How chat programs mark what they show as thinking, which some send back as part of the answer.

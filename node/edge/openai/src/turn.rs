@@ -3,9 +3,9 @@
 use std::time::Duration;
 
 use tokio::time::{Instant, timeout_at};
-use troupe_assistant::conversation::handle::TEXT_BYTES_MAX;
-use troupe_assistant::conversation::{ConversationError, NewTurn, TurnPosition, TurnStream};
-use troupe_assistant::documents::NewDocument;
+use troupe_conversation::handle::TEXT_BYTES_MAX;
+use troupe_conversation::{ConversationError, NewTurn, TurnPosition, TurnStream};
+use troupe_documents::NewDocument;
 use troupe_edge::audited::Audited;
 use troupe_protocol::{
     access::Principal,

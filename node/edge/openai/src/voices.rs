@@ -2,7 +2,7 @@
 
 use serde_json::Value;
 use strum::VariantNames;
-use troupe_models::speech::kokoro::Voice;
+use troupe_multimodal::speech::kokoro::Voice;
 use troupe_protocol::routing::ModelState;
 
 use crate::error::{Answer, Refusal};

@@ -2,7 +2,7 @@
 
 use std::fmt::Write as _;
 
-use troupe_assistant::tools::builtin;
+use troupe_tools::builtin;
 
 use super::{compare_or_write, schema};
 
@@ -30,5 +30,5 @@ fn the_page_has_every_built_in_tool() {
             let _ = write!(page, " Its arguments are:\n\n{arguments}");
         }
     }
-    compare_or_write("tools.md", "actors/assistant/src/tools", &page);
+    compare_or_write("tools.md", "actors/assistant/tools/src", &page);
 }

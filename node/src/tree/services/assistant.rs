@@ -2,20 +2,20 @@
 
 use std::sync::Arc;
 
-use troupe_assistant::conversation::{
-    ConversationServices, ConversationsHandle,
-    model_services::{IntroductionLookup, ModelServices},
-};
-use troupe_assistant::documents::ProducedFiles;
-use troupe_assistant::router::{RouterHandle, outcomes::Outcomes};
-use troupe_assistant::{documents::DocumentsHandle, screen::GlazyrHandle};
-use troupe_chat::connected::ConnectedModels;
 use troupe_config::Config;
 use troupe_connections::health::{self, HealthHandle};
 use troupe_connections::upstream::UpstreamsHandle;
-use troupe_language_model::{LanguageModelHandle, LanguageModelParts};
-use troupe_models::vision::Vision;
+use troupe_conversation::model_services::{IntroductionLookup, ModelServices};
+use troupe_conversation::{ConversationServices, ConversationsHandle};
+use troupe_documents::DocumentsHandle;
+use troupe_documents::ProducedFiles;
+use troupe_glazyr::GlazyrHandle;
+use troupe_multimodal::vision::Vision;
 use troupe_policy::CallSource;
+use troupe_provider_registry::{LanguageModelHandle, LanguageModelParts};
+use troupe_providers::connected::ConnectedModels;
+use troupe_router::RouterHandle;
+use troupe_router::outcomes::Outcomes;
 use troupe_runtime::ChildSpec;
 
 use super::{Children, ServiceDependencies, records::Records};
@@ -169,7 +169,7 @@ fn language_model(
         from_file: routing::model_from_file(&config.router)?,
         timeout: config.router.planner_timeout_ms.millis(),
     };
-    Ok(troupe_language_model::actor(
+    Ok(troupe_provider_registry::actor(
         ground.system,
         ground.top.child("language_model"),
         parts,

@@ -3,7 +3,6 @@
 use std::sync::Arc;
 
 use troupe_adapters::openapi::Documents;
-use troupe_assistant::router::KeptTools;
 use troupe_catalog::{CatalogParts, Catalogs};
 use troupe_config::Config;
 use troupe_connections::upstream::{
@@ -14,6 +13,7 @@ use troupe_placement::{PlacementHandle, PlacementParts};
 use troupe_policy::{approvals::ApprovalsHandle, guards::GuardsHandle, read_marks::ReadMarks};
 use troupe_protocol::server::ServerName;
 use troupe_registry::RegistryHandle;
+use troupe_router::KeptTools;
 use troupe_runtime::ChildSpec;
 use troupe_secrets::secret_sources::{self, SecretsInUse};
 
@@ -142,7 +142,7 @@ fn secrets_in_use(
         let of_servers = registry.view().servers_by_secret().into_keys();
         let guards = guards.list().into_iter();
         let of_guards = guards.filter_map(|guard| guard.definition.webhook?.secret);
-        let of_models = troupe_language_model::secrets_in_use(&store);
+        let of_models = troupe_provider_registry::secrets_in_use(&store);
         of_servers
             .chain(of_guards)
             .chain(catalogs.secrets())

@@ -1,8 +1,8 @@
 //! Requests of this node to each language model, since the model was connected or changed.
 
-use troupe_chat::models::LanguageModels;
-use troupe_models::endpoint::usage::EndpointTotals;
+use troupe_multimodal::endpoint::usage::EndpointTotals;
 use troupe_protocol::metric::{MetricKind, MetricValue};
+use troupe_providers::models::LanguageModels;
 
 use super::{Figures, label};
 

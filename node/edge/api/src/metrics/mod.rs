@@ -22,7 +22,7 @@ use axum::{
 };
 use http::{HeaderMap, header};
 use troupe_edge::certificates::CertificateStore;
-use troupe_models::endpoint::usage::EndpointTotals;
+use troupe_multimodal::endpoint::usage::EndpointTotals;
 use troupe_policy::call_records::CallRecordsHandle;
 use troupe_protocol::{
     api::{NodeStatus, Severity, Warning},

@@ -6,7 +6,7 @@ use axum::{Json, extract::State, response::IntoResponse};
 use http::StatusCode;
 use serde_json::{Value, json};
 use tokio::task::spawn_blocking;
-use troupe_assistant::conversation::{ConversationError, MessageDetails};
+use troupe_conversation::{ConversationError, MessageDetails};
 use troupe_edge::extract::OptionalJson;
 use troupe_edge::{ApiError, ApiJson, ApiPath, ApiQuery, ApiResult, Caller};
 use troupe_protocol::{

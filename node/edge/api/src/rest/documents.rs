@@ -7,7 +7,7 @@ use axum::{
     response::{IntoResponse, Response},
 };
 use http::{HeaderValue, StatusCode, header};
-use troupe_assistant::documents::{NewDocument, Search};
+use troupe_documents::{NewDocument, Search};
 use troupe_edge::body::{BodyLimits, content_length, read_body_of};
 use troupe_edge::{ApiError, ApiJson, ApiPath, ApiQuery, ApiResult, Caller};
 use troupe_protocol::{

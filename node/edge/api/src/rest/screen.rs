@@ -10,10 +10,10 @@ use axum::{
 };
 use http::{HeaderValue, StatusCode, header};
 use serde::Deserialize;
-use troupe_assistant::screen::messages::FramePlace;
-use troupe_assistant::screen::{ScreenPicture, Want};
 use troupe_edge::body::{BodyLimits, read_body};
 use troupe_edge::{ApiError, ApiJson, ApiQuery, ApiResult, Caller, peer};
+use troupe_glazyr::messages::FramePlace;
+use troupe_glazyr::{ScreenPicture, Want};
 use troupe_protocol::{
     error::Code,
     known_fields::KnownFields,

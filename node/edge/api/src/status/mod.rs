@@ -11,7 +11,7 @@ pub(crate) mod withdrawal;
 
 use axum::{Json, extract::State};
 use troupe_edge::{Caller, certificates::CertificateStore};
-use troupe_models::speech::language::Spoken;
+use troupe_multimodal::speech::language::Spoken;
 use troupe_protocol::health::HealthStatus;
 use troupe_protocol::{
     api::{ActorCounts, NodeStatus, Remedy, Warning, WarningScope},

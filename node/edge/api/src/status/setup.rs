@@ -1,7 +1,7 @@
 //! Warnings where the cluster differs from what its setup intends.
 
-use troupe_assistant::conversation::defaults;
 use troupe_config::AutoSwitch;
+use troupe_conversation::defaults;
 use troupe_protocol::access::User;
 use troupe_protocol::api::{Remedy, RemedyAction, Severity, Warning, WarningScope};
 

@@ -11,7 +11,6 @@ mod outline;
 
 use std::{borrow::Cow, sync::Arc};
 
-use troupe_assistant::router::RouterHandle;
 use troupe_outbound::UpstreamError;
 use troupe_protocol::{
     access::{Principal, Role},
@@ -27,6 +26,7 @@ use troupe_protocol::{
     upstream::{CallInFlight, LogLine},
     virtual_server::{VirtualDetail, VirtualSummary},
 };
+use troupe_router::RouterHandle;
 use troupe_runtime::Deadline;
 
 use crate::state::ApiState;

@@ -13,8 +13,8 @@ mod transcript;
 
 use std::time::Duration;
 
-use troupe_chat::{ChatMessage, ChatRequest, Ending, ToolChoice};
 use troupe_protocol::{access::Principal, language_model::ModelUsage};
+use troupe_providers::{ChatMessage, ChatRequest, Ending, ToolChoice};
 use troupe_runtime::Deadline;
 
 pub use request::{Housekeeping, Prompt};

@@ -10,8 +10,8 @@ use std::collections::VecDeque;
 
 use base64::{Engine, engine::general_purpose::STANDARD};
 use serde_json::Value;
-use troupe_models::speech::sentences::Sentences;
-use troupe_models::speech::sound::{SPOKEN_HZ, pcm};
+use troupe_multimodal::speech::sentences::Sentences;
+use troupe_multimodal::speech::sound::{SPOKEN_HZ, pcm};
 use troupe_protocol::{
     conversation::{ConversationEvent, ToolCall, Turn},
     language_model::ModelUsage,

@@ -9,8 +9,8 @@ use tokio::time::{Instant, MissedTickBehavior, interval};
 use troupe_edge::Caller;
 use troupe_edge::body::BodyPermit;
 use troupe_edge::state::LiveClient;
-use troupe_models::speech::listener::Heard;
-use troupe_models::speech::{Priority, SpeechError, Transcript};
+use troupe_multimodal::speech::listener::Heard;
+use troupe_multimodal::speech::{Priority, SpeechError, Transcript};
 use troupe_protocol::{
     conversation::ConversationEvent,
     error::Code,

@@ -2,11 +2,11 @@
 
 use base64::{Engine, engine::general_purpose::STANDARD};
 use troupe_edge::body::{BodyBudget, BodyPermit};
-use troupe_models::speech::activity::Memory;
-use troupe_models::speech::listener::{Heard, Hearing, Listener};
-use troupe_models::speech::sound::resample::Resampler;
-use troupe_models::speech::sound::{HEARD_HZ, pcm};
-use troupe_models::speech::{Priority, Speech};
+use troupe_multimodal::speech::activity::Memory;
+use troupe_multimodal::speech::listener::{Heard, Hearing, Listener};
+use troupe_multimodal::speech::sound::resample::Resampler;
+use troupe_multimodal::speech::sound::{HEARD_HZ, pcm};
+use troupe_multimodal::speech::{Priority, Speech};
 use troupe_protocol::{
     error::Code,
     openai::realtime::session::{SAMPLE_RATE_HZ, TurnDetection},

@@ -1,7 +1,7 @@
 //! Settings and items of a session. Pure.
 
 use serde_json::Value;
-use troupe_models::speech::language::{Language, NoLanguage, Spoken};
+use troupe_multimodal::speech::language::{Language, NoLanguage, Spoken};
 use troupe_protocol::{
     error::Code,
     openai::{

@@ -13,7 +13,7 @@ use axum::{
     response::{IntoResponse, Response},
 };
 use serde::Deserialize;
-use troupe_assistant::conversation::{ConversationError, TurnPosition};
+use troupe_conversation::{ConversationError, TurnPosition};
 use troupe_edge::{ApiJson, ApiPath, ApiQuery, Caller};
 use troupe_protocol::{
     conversation::{ConversationEvent, Turn, TurnStatus},

@@ -5,7 +5,6 @@ use std::{sync::Arc, time::Duration};
 use axum::{Json, extract::State};
 use http::StatusCode;
 use serde::Deserialize;
-use troupe_assistant::tools::document::ToolDocument;
 use troupe_edge::{ApiError, ApiQuery, ApiResult, Caller};
 use troupe_protocol::{
     access::Role,
@@ -15,6 +14,7 @@ use troupe_protocol::{
     server::ServerSummary,
 };
 use troupe_runtime::Deadline;
+use troupe_tools::document::ToolDocument;
 use utoipa::IntoParams;
 use utoipa_axum::{router::OpenApiRouter, routes};
 

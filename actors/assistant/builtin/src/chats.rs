@@ -1,0 +1,44 @@
+//! The tool that searches the caller's earlier chats.
+
+use serde::Deserialize;
+use serde_json::{Value, json};
+use troupe_protocol::access::Principal;
+use troupe_protocol::error::Code;
+
+use super::server::{BuiltinServices, failure, refused, stopping, structured};
+use troupe_conversation::FoundTurn;
+use troupe_tools::general::TURNS_DEFAULT;
+
+#[derive(Deserialize)]
+pub struct SearchChats {
+    query: String,
+    limit: Option<usize>,
+}
+
+pub async fn search(services: &BuiltinServices, arguments: SearchChats, principal: &Principal) -> Value {
+    let Some(conversations) = (services.conversations)() else {
+        return stopping();
+    };
+    let (principal, limit) = (principal.clone(), arguments.limit.unwrap_or(TURNS_DEFAULT));
+    let search = move || conversations.search_turns(&arguments.query, limit, &principal);
+    match tokio::task::spawn_blocking(search).await {
+        Ok(Ok(turns)) => structured(Value::String(in_words(&turns)), json!({ "turns": turns })),
+        Ok(Err(error)) => failure(&error),
+        Err(panic) => refused(Code::Internal, panic),
+    }
+}
+
+fn in_words(turns: &[FoundTurn]) -> String {
+    if turns.is_empty() {
+        return "No earlier chat has these words. Try other keywords, in the language of that chat."
+            .to_owned();
+    }
+    let turn = |turn: &FoundTurn| {
+        let at = turn.at.as_jiff().strftime("%Y-%m-%d %H:%M UTC");
+        format!(
+            "Chat \"{}\", {at}\nUser: {}\nAssistant: {}",
+            turn.title, turn.question, turn.answer
+        )
+    };
+    turns.iter().map(turn).collect::<Vec<_>>().join("\n\n")
+}

@@ -1,0 +1,239 @@
+//! The tools that find, list and compare documents. They see what the caller may see.
+
+use serde::Deserialize;
+use serde_json::{Value, json};
+use troupe_outbound::BuiltinError;
+use troupe_protocol::access::Principal;
+use troupe_protocol::document::{CollectionName, Document, FoundPassage, SimilarPicture};
+use troupe_reading::tables::unsure::Unsure;
+use troupe_runtime::Deadline;
+
+use super::server::{BuiltinServices, failed, failure, read, said, structured};
+use troupe_documents::{CHECK_THE_PAGE, DocumentError, DocumentsHandle, Search, SearchResult, quoting};
+use troupe_tools::results::{CONFIDENCE, SHORT_ANSWER};
+use troupe_words::analysis;
+
+/// Passages that are found when no limit is named.
+const PASSAGES_DEFAULT: u32 = 5;
+/// Documents that are listed at once.
+const LISTED_MAX: usize = 200;
+/// The confidence in the beginning of a document as the answer to a question about all of it.
+const BEGINNING_CONFIDENCE: f32 = 0.9;
+/// From here on two pictures are the same, or nearly: one was cropped a little, mirrored, or is darker.
+const SAME_LIKENESS_MIN: f32 = 0.85;
+
+#[derive(Deserialize)]
+struct SearchDocuments {
+    query: String,
+    #[serde(default)]
+    documents: Vec<String>,
+    #[serde(default)]
+    collection: Option<CollectionName>,
+    #[serde(default)]
+    limit: Option<u32>,
+}
+
+#[derive(Deserialize)]
+struct ListDocuments {
+    #[serde(default)]
+    collection: Option<CollectionName>,
+}
+
+#[derive(Deserialize)]
+struct FindSimilarPictures {
+    picture: String,
+}
+
+pub async fn search(
+    services: &BuiltinServices,
+    arguments: Value,
+    principal: &Principal,
+    deadline: Deadline,
+) -> Result<Value, BuiltinError> {
+    let documents = &services.documents;
+    let SearchDocuments {
+        query,
+        documents: wanted,
+        collection,
+        limit,
+    } = read(arguments)?;
+    let wanted = match documents.find_all(&wanted, principal).await {
+        Ok(ids) => ids,
+        Err(error) => return Ok(failure(&error)),
+    };
+    let search = Search {
+        text: query,
+        collection,
+        documents: wanted,
+        limit: Some(limit.unwrap_or(PASSAGES_DEFAULT)),
+    };
+    let found = async {
+        // What was attached a moment ago may still be being read.
+        let read = documents.ready(&search.documents, principal, deadline).await?;
+        if let Some(problem) = read
+            .iter()
+            .find_map(|document| Some((&document.name, document.problem.as_ref()?)))
+        {
+            let (name, problem) = problem;
+            return Ok(Err(format!("{name} cannot be read: {}", problem.detail)));
+        }
+        if !read.is_empty() && read.iter().all(|document| document.passages == 0) {
+            let names: Vec<&str> = read.iter().map(|document| document.name.as_str()).collect();
+            return Ok(Err(format!("no text was found in {}", names.join(", "))));
+        }
+        if !read.is_empty() && search.collection.is_none() && analysis::index_terms(&search.text).is_empty() {
+            return Ok(Ok(beginnings(documents, &search, principal).await?));
+        }
+        let SearchResult { passages, quoted } = documents.search(&search, principal).await?;
+        let (answer, confidence) = match figure(services, &search.text, &passages, principal, deadline).await
+        {
+            Some(figure) => figure,
+            None => quoting::answer(&passages, quoted.as_ref()),
+        };
+        Ok::<_, DocumentError>(Ok((passages, answer, confidence)))
+    };
+    Ok(match found.await {
+        Ok(Ok((passages, answer, confidence))) => {
+            let mut result = structured(
+                Value::String(in_words(&passages)),
+                json!({ "passages": passages }),
+            );
+            // In hundredths: 0.81 rather than 0.8100000023841858
+            let confidence = f64::from((100.0 * confidence).round()) / 100.0;
+            result["_meta"] = json!({ SHORT_ANSWER: answer, CONFIDENCE: confidence });
+            result
+        }
+        Ok(Err(unreadable)) => failed(&unreadable),
+        Err(error) => failure(&error),
+    })
+}
+
+/// The answer to a query of stop words, such as "what is this?": the first passages of the named documents.
+async fn beginnings(
+    documents: &DocumentsHandle,
+    search: &Search,
+    principal: &Principal,
+) -> Result<(Vec<FoundPassage>, String, f32), DocumentError> {
+    let each = search.limit.unwrap_or(PASSAGES_DEFAULT) / search.documents.len().max(1) as u32;
+    let (mut passages, mut answers) = (Vec::new(), Vec::new());
+    for id in &search.documents {
+        let found = documents.beginning(*id, each, principal).await?;
+        answers.extend(
+            found
+                .first()
+                .map(|first| quoting::beginning(passages.len() + 1, first)),
+        );
+        passages.extend(found);
+    }
+    Ok((passages, answers.join("\n\n"), BEGINNING_CONFIDENCE))
+}
+
+/// What the phrasebook computes from the tables among these passages, and its confidence.
+async fn figure(
+    services: &BuiltinServices,
+    question: &str,
+    passages: &[FoundPassage],
+    principal: &Principal,
+    deadline: Deadline,
+) -> Option<(String, f32)> {
+    let tables = passages
+        .iter()
+        .filter(|found| found.passage.text.contains("| ---"));
+    let mut documents = Vec::new();
+    for id in tables.map(|found| found.passage.document_id) {
+        documents.extend((!documents.contains(&id)).then_some(id));
+    }
+    let conversations = (services.conversations)().filter(|_| !documents.is_empty())?;
+    conversations
+        .figure(question, &documents, principal, deadline)
+        .await
+}
+
+/// The passages with their sources. A computed figure is left out: a language model would trust it more than its own query.
+fn in_words(passages: &[FoundPassage]) -> String {
+    if passages.is_empty() {
+        return quoting::NOTHING_FOUND.to_owned();
+    }
+    let whole = |(number, found): (usize, &FoundPassage)| {
+        let source = quoting::source(found, found.passage.heading.as_slice());
+        format!("[{number}] {source}\n{}", found.passage.text)
+    };
+    let mut text = (1..).zip(passages).map(whole).collect::<Vec<_>>().join("\n\n");
+    let can_be_checked =
+        |found: &FoundPassage| found.passage.page.is_some() && Unsure::is_in(&found.passage.text);
+    if passages.iter().any(can_be_checked) {
+        text = format!("{}\n\n{CHECK_THE_PAGE}", text.trim_end());
+    }
+    let has_rows = |text: &str| text.starts_with('|') || Unsure::is_in(text);
+    match passages.iter().any(|found| has_rows(&found.passage.text)) {
+        true => format!(
+            "{}\n\nPassages show only some rows of a table. To filter, count or add up all rows, use query_tables.",
+            text.trim_end()
+        ),
+        false => text,
+    }
+}
+
+pub fn list(
+    documents: &DocumentsHandle,
+    arguments: Value,
+    principal: &Principal,
+) -> Result<Value, BuiltinError> {
+    let ListDocuments { collection } = read(arguments)?;
+    let listed = documents.list(collection.as_ref(), principal);
+    if listed.is_empty() {
+        return Ok(said("There are no documents."));
+    }
+    let shown = |document: &Document| {
+        json!({
+            "id": document.id,
+            "name": document.path.as_ref().unwrap_or(&document.name),
+            "collection": document.collection,
+            "status": document.status,
+            "pages": document.pages,
+        })
+    };
+    let shown: Vec<Value> = listed.iter().take(LISTED_MAX).map(shown).collect();
+    Ok(structured(
+        Value::Array(shown.clone()),
+        json!({ "documents": shown, "total": listed.len() }),
+    ))
+}
+
+pub async fn similar(
+    documents: &DocumentsHandle,
+    arguments: Value,
+    principal: &Principal,
+    deadline: Deadline,
+) -> Result<Value, BuiltinError> {
+    let FindSimilarPictures { picture } = read(arguments)?;
+    let found = async {
+        let id = documents.find(&picture, principal).await?;
+        documents.ready(&[id], principal, deadline).await?;
+        documents.similar(id, principal).await
+    };
+    Ok(match found.await {
+        Ok(pictures) => structured(
+            Value::String(similar_in_words(&pictures)),
+            json!({ "pictures": pictures }),
+        ),
+        Err(error) => failure(&error),
+    })
+}
+
+fn similar_in_words(pictures: &[SimilarPicture]) -> String {
+    if pictures.is_empty() {
+        return "No similar image found.".to_owned();
+    }
+    let line = |picture: &SimilarPicture| {
+        let how = if picture.likeness >= SAME_LIKENESS_MIN {
+            "identical or nearly identical"
+        } else {
+            "somewhat similar"
+        };
+        let name = picture.document.path.as_ref().unwrap_or(&picture.document.name);
+        format!("- {name}: {how} ({:.2})", picture.likeness)
+    };
+    let lines: Vec<String> = pictures.iter().map(line).collect();
+    format!("Similar images:\n\n{}", lines.join("\n"))
+}

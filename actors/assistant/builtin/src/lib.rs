@@ -1,0 +1,24 @@
+//! The built-in server `troupe`: what a fresh node can answer before anything is registered.
+//!
+//! # Layout
+//! - [`server`]: runs the tools that [`troupe_tools::builtin`] describes
+//! - `clock`: the time; [`calculator`]: numbers and units
+//! - `documents`: the tools that find documents; `reading`: those that read documents, tables and results
+//! - `screen`: the caller's screen; `chats`: the caller's earlier chats
+//! - [`script`]: scripts and waits; `results`: earlier results by name; `files`: new files, and resources of servers
+
+pub mod calculator;
+mod chats;
+mod clock;
+mod documents;
+mod files;
+mod reading;
+mod results;
+mod screen;
+pub mod script;
+pub mod server;
+
+pub use screen::SCREEN;
+pub use server::{Builtin, BuiltinServices};
+pub use troupe_tools::builtin as tools;
+pub use troupe_tools::builtin::{SERVER_NAME, document};

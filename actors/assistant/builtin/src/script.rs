@@ -1,0 +1,278 @@
+//! The tools that run a script and that wait.
+//!
+//! Each script runs in a process of its own, as a calculation does. The way in makes its calls ([`ScriptHost`]).
+
+use std::collections::HashMap;
+use std::io::{self, Write as _};
+use std::path::PathBuf;
+use std::process::ExitCode;
+use std::rc::Rc;
+use std::sync::{Arc, Weak};
+use std::time::Duration;
+
+use parking_lot::Mutex;
+use serde::Deserialize;
+use serde_json::{Value, json};
+use tokio::io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt, BufReader};
+use tokio::process::Child;
+use tokio::sync::{OwnedSemaphorePermit, Semaphore};
+use tokio::time::timeout;
+use troupe_outbound::{LocalCall, ScriptHost};
+use troupe_policy::CallContext;
+use troupe_policy::guards::notices_of;
+use troupe_protocol::access::Principal;
+use troupe_protocol::error::Code;
+use troupe_protocol::mcp::method;
+use troupe_protocol::mcp::names::READ_RESULT;
+use troupe_protocol::server::ServerName;
+use troupe_runtime::Deadline;
+use troupe_script::engine::{self, Sender};
+use troupe_script::messages::{Answer, Message, Start, Want};
+use troupe_script::report::Report;
+use troupe_script::{MEMORY_BYTES_MAX, MESSAGE_BYTES_MAX, ScriptError, WORK_SECONDS_MAX};
+
+use super::calculator::hidden_command;
+use super::server::{BuiltinServices, failure, read, refused, said};
+use super::{files, results};
+use troupe_documents::parser_process::limit_process;
+use troupe_tools::SERVER_NAME;
+use troupe_tools::results::data::{link_of_guard, value_of};
+
+/// The command of the program that runs a script; hidden from people.
+pub const COMMAND: &str = "run-script";
+/// Scripts that run at the same time, on a node and for one caller. Others wait for a while.
+const SCRIPTS_MAX: usize = 16;
+const SCRIPTS_OF_CALLER_MAX: usize = 4;
+const STARTED_WITHIN: Duration = Duration::from_secs(30);
+/// A script ends this long before the deadline of its call, so that its report arrives.
+const REPORTED_WITHIN: Duration = Duration::from_secs(2);
+
+/// Arguments of `run_script`.
+#[derive(Deserialize)]
+pub(super) struct RunScript {
+    code: String,
+}
+
+/// Arguments of `wait`.
+#[derive(Deserialize)]
+pub(super) struct Wait {
+    seconds: u64,
+}
+
+/// Starts scripts. Cheap to clone.
+#[derive(Clone)]
+pub struct Scripts {
+    program: PathBuf,
+    places: Arc<Semaphore>,
+    /// By the identities of the callers that have scripts.
+    places_of_callers: Arc<Mutex<HashMap<String, Weak<Semaphore>>>>,
+}
+
+impl Scripts {
+    /// `program` understands [`COMMAND`].
+    pub fn new(program: PathBuf) -> Self {
+        Self {
+            program,
+            places: Arc::new(Semaphore::new(SCRIPTS_MAX)),
+            places_of_callers: Arc::default(),
+        }
+    }
+
+    async fn place(&self, principal: &Principal) -> Option<[OwnedSemaphorePermit; 2]> {
+        let of_caller = self.places_of(principal).acquire_owned().await.ok()?;
+        Some([of_caller, Arc::clone(&self.places).acquire_owned().await.ok()?])
+    }
+
+    fn places_of(&self, principal: &Principal) -> Arc<Semaphore> {
+        let mut callers = self.places_of_callers.lock();
+        callers.retain(|_, places| places.strong_count() > 0);
+        let known = callers.entry(principal.identity()).or_default();
+        let places = known.upgrade();
+        let places = places.unwrap_or_else(|| Arc::new(Semaphore::new(SCRIPTS_OF_CALLER_MAX)));
+        *known = Arc::downgrade(&places);
+        places
+    }
+}
+
+/// Runs a script. Dropping the future ends its process and cancels its calls.
+pub(super) async fn run(
+    services: &BuiltinServices,
+    RunScript { code }: RunScript,
+    principal: &Principal,
+    call: &LocalCall,
+) -> Value {
+    let Some(host) = call.script.as_deref() else {
+        return refused(
+            Code::CallForbidden,
+            "scripts run only in the chat and at MCP endpoints",
+        );
+    };
+    let (scripts, deadline) = (&services.scripts, call.deadline);
+    let wait_max = STARTED_WITHIN.min(deadline.remaining() / 2);
+    let Ok(Some(_place)) = timeout(wait_max, scripts.place(principal)).await else {
+        let reason = format!(
+            "a node runs {SCRIPTS_MAX} scripts at once, and {SCRIPTS_OF_CALLER_MAX} for one caller; retry when one has ended"
+        );
+        return refused(Code::TooManyRequests, reason);
+    };
+    // The same time zone on every node, because a script may continue on another one.
+    let process = match hidden_command(&scripts.program, COMMAND).env("TZ", "UTC").spawn() {
+        Ok(process) => process,
+        Err(error) => return refused(Code::Internal, format!("cannot start the script: {error}")),
+    };
+    let mut run = Run {
+        services,
+        principal,
+        host,
+        deadline,
+        report: Report::default(),
+    };
+    let left = deadline.remaining();
+    let time_max = left - REPORTED_WITHIN.min(left / 5);
+    let ended = timeout(time_max, run.drive(process, code)).await;
+    match ended.unwrap_or(Err(ScriptError::Deadline)) {
+        // The call record must not show a pause as a failure.
+        Err(ScriptError::Suspended) => said("The script waits for calls that have not been made yet."),
+        ended => run.report.into_result(ended),
+    }
+}
+
+/// One run of a script.
+struct Run<'a> {
+    services: &'a BuiltinServices,
+    principal: &'a Principal,
+    host: &'a dyn ScriptHost,
+    deadline: Deadline,
+    report: Report,
+}
+
+impl Run<'_> {
+    /// Serves the process until the script ends, and returns what the script returned.
+    async fn drive(&mut self, mut process: Child, code: String) -> Result<Option<String>, ScriptError> {
+        let mut input = process.stdin.take().ok_or(ScriptError::Died)?;
+        let mut output = BufReader::new(process.stdout.take().ok_or(ScriptError::Died)?);
+        let start = self.host.start();
+        let mut to_send = Some(format!("{}\n", json!(Start { code, start })));
+        loop {
+            if let Some(line) = to_send.take() {
+                let sent = input.write_all(line.as_bytes()).await;
+                sent.map_err(|_| ScriptError::Died)?;
+            }
+            let (mut line, mut limited) = (Vec::new(), (&mut output).take(MESSAGE_BYTES_MAX));
+            let received = limited.read_until(b'\n', &mut line).await;
+            if limited.limit() == 0 {
+                return Err(ScriptError::MessageTooLarge);
+            }
+            if received.is_err() || !line.ends_with(b"\n") {
+                return Err(ScriptError::Died);
+            }
+            let message = serde_json::from_slice::<Message>(&line);
+            match message.map_err(|error| ScriptError::Unreadable(error.to_string()))? {
+                Message::Print(text) => self.report.print(&text),
+                Message::File(file) => self.report.add_file(file, create_file)?,
+                Message::Wants(wants) => to_send = Some(self.answer(wants).await?),
+                Message::Returned(text) => return Ok(text),
+                Message::Failed(error) => return Err(ScriptError::Thrown(error)),
+                Message::OutOfTime => return Err(ScriptError::OutOfTime),
+                Message::OutOfMemory => return Err(ScriptError::OutOfMemory),
+            }
+        }
+    }
+
+    /// The line with the answers to a batch.
+    async fn answer(&mut self, wants: Vec<Want>) -> Result<String, ScriptError> {
+        let calls = self.report.begin_calls(&wants)?;
+        let mut outcomes = self.host.call(calls).await.ok_or(ScriptError::Suspended)?;
+        for (index, outcome) in outcomes.iter_mut().enumerate() {
+            for notice in outcome.result.iter().flat_map(notices_of) {
+                self.report.add_notice(index, notice);
+            }
+            if let Some(reason) = outcome.result.as_ref().ok().and_then(failure_of) {
+                outcome.result = Err(reason);
+            }
+        }
+        self.report.end_calls(&outcomes);
+        let (mut outcomes, mut answers) = (outcomes.into_iter(), Vec::new());
+        for want in wants {
+            let mut answer = match want {
+                Want::Call(_) => outcomes.next().ok_or(ScriptError::Suspended)?.result,
+                Want::Result(name) => self.stored(&name).await,
+            };
+            // A script must not compute with the beginning of a result.
+            if let Some(link) = answer.as_ref().ok().and_then(link_of_guard) {
+                answer = self.earlier(&link).await;
+            }
+            let answer = answer.map(|result| value_of(&result));
+            answers.push(self.report.encode(&answer)?);
+        }
+        Ok(format!("[{}]\n", answers.join(",")))
+    }
+
+    /// A result that the script names. For rules with `after`, this counts as a call of `read_result`.
+    async fn stored(&self, name: &str) -> Answer {
+        self.host.note_stored_result();
+        let upstreams = (self.services.upstreams)().ok_or("the node is stopping")?;
+        let server = ServerName::new(SERVER_NAME).map_err(|error| error.to_string())?;
+        let source = upstreams.source();
+        let request = CallContext {
+            task_tool: Some(READ_RESULT),
+            ..CallContext::new(&source, self.principal, &server, method::TASKS_RESULT, None)
+        };
+        upstreams
+            .gate()
+            .mark_request(&request)
+            .await
+            .map_err(|error| error.to_string())?;
+        self.earlier(name).await
+    }
+
+    /// An earlier `CallToolResult`.
+    async fn earlier(&self, name: &str) -> Answer {
+        let (Ok(result) | Err(result)) =
+            results::whole(self.services, name, self.principal, self.deadline).await;
+        failure_of(&result).map_or(Ok(result), Err)
+    }
+}
+
+/// A text file of a script is made like any other, so that text in a CSV file stays text.
+fn create_file(name: &str, text: &str) -> Value {
+    match read(json!({ "name": name, "text": text })) {
+        Ok(arguments) => files::create(arguments),
+        Err(error) => failure(&error),
+    }
+}
+
+/// What a tool said, if it failed.
+fn failure_of(result: &Value) -> Option<String> {
+    (result["isError"] == true).then(|| match value_of(result) {
+        Value::String(text) => text,
+        value => value.to_string(),
+    })
+}
+
+/// Waits, unless the call would time out first.
+pub(super) async fn wait(Wait { seconds }: Wait, deadline: Deadline) -> Value {
+    let (time, left) = (Duration::from_secs(seconds), deadline.remaining());
+    if time >= left {
+        let reason = format!(
+            "the time limit of this call ends in {} s; wait less",
+            left.as_secs()
+        );
+        return refused(Code::ArgumentsInvalid, reason);
+    }
+    tokio::time::sleep(time).await;
+    said(&format!("Waited {seconds} s."))
+}
+
+/// Runs the command [`COMMAND`]: runs one script over standard input and output.
+pub fn serve_process() -> ExitCode {
+    // The engine's own limits come first. These end the work that the engine cannot interrupt.
+    limit_process(2 * MEMORY_BYTES_MAX as u64, WORK_SECONDS_MAX + 2);
+    let send: Sender = Rc::new(|line: &str| {
+        // The node may be gone.
+        let _ = writeln!(io::stdout(), "{line}");
+    });
+    let lines = io::stdin().lines().map_while(Result::ok);
+    engine::serve(lines, &send, Duration::from_secs(WORK_SECONDS_MAX));
+    ExitCode::SUCCESS
+}

@@ -1,0 +1,85 @@
+//! Conversations: one actor each, under one supervisor, from the question to the answer.
+//!
+//! State is **owned** and replicated: a step is on the disk of a majority before anyone hears of it, and before a call that may change
+//! something follows. If the actor or the node stops in the middle of a turn, the next actor continues after the last stored step. A tool
+//! call that may have had effects is reported instead of repeated, unless the tool says that a repeated call is harmless. For a long call,
+//! the next actor waits for the outcome.
+//!
+//! # Layout
+//! - [`handle`]: the API for the rest of the node; `asking`: a question and its answer in one call; `choosing`: a conversation's tools
+//!   and model; `instructions`: a user's own instructions
+//! - [`state`]: the state machine. Pure
+//! - `actor`: the actor of one conversation; `receiving`: its messages; `steps`: its steps, stored and published
+//! - `write_failures`: turns whose steps cannot be stored
+//! - `responding`: asking a language model or the phrasebook for the next step; `work`: calls and the screen
+//! - `thinking`: a language model as a responder; `history`: messages that a client brings
+//! - `results`: whole results, by their names
+//! - `calling`: tools, approvals, scripts and forms
+//! - [`storage`]: the stored records
+//! - `replacing`: edited and repeated questions; `searching`: full-text search
+//! - `saving`: how many conversations an owner may save; [`ephemeral`]: conversations that expire
+//! - `turns_by_id`: turns that clients name by id
+//! - `live`: the actors on this node; `eviction`: when they stop; `shared`: what they share
+//! - `placed`, `watch`: conversations on other nodes
+//! - `keeper`: resumes interrupted turns and deletes expired conversations
+//! - [`messages`], [`error`], [`settings`], [`defaults`]
+
+mod actor;
+mod asking;
+mod calling;
+mod choosing;
+mod data_owner;
+pub mod defaults;
+pub mod ephemeral;
+pub mod error;
+mod eviction;
+pub mod handle;
+mod history;
+mod instructions;
+mod keeper;
+mod live;
+pub mod messages;
+mod placed;
+mod receiving;
+mod replacing;
+mod responding;
+mod results;
+mod saving;
+mod searching;
+pub mod settings;
+mod shared;
+pub mod state;
+mod steps;
+pub mod storage;
+mod thinking;
+mod turns_by_id;
+mod watch;
+mod work;
+mod write_failures;
+
+use troupe_protocol::time::Timestamp;
+
+pub use calling::approval::ApprovalPolicy;
+pub use calling::toolbox::ToolboxServices;
+pub use ephemeral::{NewTurn, TurnStream};
+pub use error::ConversationError;
+pub use handle::{ConversationServices, ConversationsHandle};
+pub use messages::{ConversationMessage, MessageDetails};
+pub use results::keeping::KeptResult;
+pub use results::{ResultError, is_result_name};
+pub use searching::FoundTurn;
+pub use settings::ConversationSettings;
+pub use shared::EventReceiver;
+pub use state::TurnLimits;
+pub use storage::record::ThreadKey;
+pub use storage::{TREES, record};
+pub use thinking::services as model_services;
+pub use troupe_tool_calls::{CallFailure, ToolCaller};
+pub use turns_by_id::TurnPosition;
+
+fn now() -> Timestamp {
+    Timestamp::from(jiff::Timestamp::now())
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,302 @@
+//! Calls that wait for an approval. The turn pauses, and a decision continues it. Clients that have only text or voice reply with a
+//! message instead; the turn of that message then takes over the calls that wait.
+
+use troupe_protocol::conversation::{ApprovalRequest, ProposedCall, Turn, TurnStatus};
+use troupe_protocol::error::{Code, Problem};
+use troupe_protocol::event::FlowStep;
+use troupe_protocol::id::{CorrelationId, TurnId};
+use troupe_protocol::routing::Route;
+use troupe_protocol::text::escape_markdown;
+use troupe_protocol::time::Timestamp;
+
+use super::effect::Outcome;
+use super::wording;
+use super::{ConversationState, Effect, Running, RunningCall};
+use troupe_router::responder::{Ending, PlannedCall};
+use troupe_tools::general::{is_script, is_wait};
+
+/// A longer message says more than yes or no.
+const REPLY_CHARS_MAX: usize = 200;
+
+/// What the person has decided on the calls that wait.
+#[derive(Debug, Clone, Copy)]
+pub enum Decision<'a> {
+    /// All calls are approved, except those at these positions.
+    Approve {
+        rejected: &'a [u32],
+    },
+    Reject,
+}
+
+impl Decision<'_> {
+    pub(super) fn of(is_approved: bool) -> Self {
+        match is_approved {
+            true => Self::Approve { rejected: &[] },
+            false => Self::Reject,
+        }
+    }
+}
+
+/// A paused turn.
+#[derive(Debug, Clone)]
+pub(super) struct Waiting {
+    pub request: ApprovalRequest,
+    pub routes: Vec<Route>,
+    /// The script that waits for the calls, and the calls that wait for the script.
+    pub unfinished: Vec<ProposedCall>,
+    pub paused: Running,
+}
+
+impl Waiting {
+    pub fn after(turn: &Turn, paused: Running) -> Option<Self> {
+        let mut unfinished = Vec::new();
+        for (call, state) in turn.calls.iter().zip(&paused.calls) {
+            if !call.is_over() {
+                unfinished.push(ProposedCall {
+                    server: call.server.clone(),
+                    tool: call.tool.clone(),
+                    arguments: call.arguments.clone(),
+                    safe_to_repeat: state.safe_to_repeat,
+                    may_change: call.may_change,
+                    ..ProposedCall::default()
+                });
+            }
+        }
+        Some(Self {
+            request: turn.approval.clone()?,
+            routes: turn.route.iter().chain(&turn.further_routes).cloned().collect(),
+            unfinished,
+            paused,
+        })
+    }
+}
+
+impl Running {
+    pub(super) fn note_replaced<'a>(&mut self, calls: impl IntoIterator<Item = &'a ProposedCall>) {
+        for replaced in calls.into_iter().flat_map(|call| &call.replaces) {
+            self.note(wording::of_replaced(replaced));
+        }
+    }
+}
+
+impl RunningCall {
+    pub(super) fn refused(call: &ProposedCall, problem: &Problem) -> Self {
+        let is = |code: Code| problem.code == code.to_string();
+        let is_denied = is(Code::CallDenied);
+        Self {
+            is_mistake: is(Code::ArgumentsInvalid) || is(Code::ToolNotFound),
+            in_script: call.in_script,
+            outcome: Some(Outcome {
+                text: wording::of_refusal(call, problem),
+                is_result: false,
+                // Who says no has been understood.
+                has_failed: !is_denied,
+                is_unsure: false,
+                problem: Some(problem.clone()).filter(|_| !is_denied),
+            }),
+            ..Self::new(true)
+        }
+    }
+}
+
+impl ConversationState {
+    /// The state of a turn that begins with this message. Unless the message decides on the calls that wait, the answer names them.
+    pub(super) fn begun_by(&self, text: &str) -> Running {
+        let Some(Waiting { request, .. }) = self.waiting.as_ref().filter(|_| self.submission(text).is_none())
+        else {
+            return Running::default();
+        };
+        let calls = request.calls.iter().filter(|call| call.needs_approval);
+        let names = calls.map(|call| format!("{}/{}", call.server, escape_markdown(&call.tool)));
+        let names: Vec<String> = names.collect();
+        Running {
+            undecided: Some(format!(
+                "I did not call {}, because you did not reply yes",
+                names.join(", ")
+            )),
+            ..Running::default()
+        }
+    }
+
+    /// What follows from a message that may decide on the calls that wait. `yes` and `no` are part of the API.
+    pub(super) fn decision(&self, text: &str, at: Timestamp) -> Option<Vec<Effect>> {
+        let waiting = self.waiting.as_ref()?;
+        let is_new = self.running.as_ref().is_some_and(|running| running.replies == 0);
+        match text.to_lowercase().trim_end_matches('.') {
+            word @ ("yes" | "no") => Some(self.decided_by_message(waiting, word == "yes", at)),
+            _ => (is_new && text.chars().count() <= REPLY_CHARS_MAX).then(|| vec![Effect::Judge]),
+        }
+    }
+
+    /// Whether the next message may approve calls.
+    pub fn has_waiting_calls(&self) -> bool {
+        self.waiting.is_some()
+    }
+
+    /// Whether this turn pauses at the request with this number.
+    pub fn waits_for_approval(&self, turn_id: TurnId, number: u32) -> bool {
+        let asks = |turn: &Turn| turn.id == turn_id && turn.status == TurnStatus::ApprovalNeeded;
+        self.open_request()
+            .is_some_and(|request| request.number == number)
+            && self.turns.back().is_some_and(asks)
+    }
+
+    /// The request for approval at which the last turn pauses.
+    pub fn open_request(&self) -> Option<&ApprovalRequest> {
+        let waiting = self.waiting.as_ref().filter(|_| self.running.is_none())?;
+        Some(&waiting.request)
+    }
+
+    /// Whether this request has made the last decision, on the pause with this number.
+    pub fn is_decided_by(&self, request: CorrelationId, number: Option<u32>) -> bool {
+        self.decided_by == Some((request, number))
+    }
+
+    /// The person has decided, and the paused turn continues. Only when no turn is running.
+    pub fn continued(&mut self, decision: Decision<'_>, at: Timestamp) -> Vec<Effect> {
+        self.running = self.unpaused();
+        let Some(waiting) = &self.waiting else {
+            return Vec::new();
+        };
+        let mut effects = vec![Effect::Write(FlowStep::ApprovalDecided)];
+        effects.extend(self.decided(&waiting.request, decision, at));
+        effects
+    }
+
+    /// The state in which the paused turn continues.
+    pub(super) fn unpaused(&self) -> Option<Running> {
+        let paused = self.waiting.as_ref()?.paused.clone();
+        Some(Running {
+            steps_before: paused.steps,
+            calls_before: paused.calls.len(),
+            replies: 0,
+            tokens: 0,
+            is_without_model: false,
+            ..paused
+        })
+    }
+
+    /// Makes the calls if all may be made unasked; asks for all if not, because their order may matter.
+    pub(super) fn propose(&self, planned: &[PlannedCall], in_script: bool, at: Timestamp) -> Vec<Effect> {
+        let (mut allowed, mut refused) = (Vec::new(), Vec::new());
+        for call in planned {
+            let mut proposed = ProposedCall {
+                in_script,
+                ..call.proposed()
+            };
+            if let Some(problem) = self.refusal(&proposed, call.approval, &allowed) {
+                refused.push((proposed, problem));
+                continue;
+            }
+            proposed.may_repeat = self.may_repeat_change(&proposed);
+            proposed.needs_approval |= proposed.may_repeat;
+            allowed.push(proposed);
+        }
+        if !allowed.iter().any(|call| call.needs_approval) {
+            return self.make_and_refuse(allowed, refused);
+        }
+        // A script gets the outcomes of its calls from one turn.
+        if in_script && !refused.is_empty() {
+            let problem = Problem::new(
+                Code::CallCancelled,
+                "the call was not started, because another call was refused",
+            );
+            refused.extend(allowed.into_iter().map(|call| (call, problem.clone())));
+            return self.make_and_refuse(Vec::new(), refused);
+        }
+        let mut effects = refuse(refused);
+        effects.extend(self.ask(allowed, at));
+        effects
+    }
+
+    /// The numbers of the calls that are made follow from those that are there: they are written down first.
+    pub(super) fn make_and_refuse(
+        &self,
+        made: Vec<ProposedCall>,
+        refused: Vec<(ProposedCall, Problem)>,
+    ) -> Vec<Effect> {
+        let mut effects = start(made);
+        effects.extend(refuse(refused));
+        effects.push(Effect::GoOn);
+        effects
+    }
+
+    fn ask(&self, calls: Vec<ProposedCall>, at: Timestamp) -> [Effect; 2] {
+        let mut asking = self.running.clone().unwrap_or_default();
+        if self
+            .waiting
+            .as_ref()
+            .is_some_and(|waiting| waiting.request.calls == calls)
+        {
+            asking.undecided = None;
+        }
+        asking.note_replaced(&calls);
+        let ending = Ending::new(TurnStatus::ApprovalNeeded, wording::of_approval(&calls));
+        let expires_ms = self.limits.approval_expires_after.as_millis() as i64;
+        let expires_at = Timestamp::from_unix_ms(at.unix_ms() + expires_ms);
+        [
+            Effect::Write(FlowStep::ApprovalRequested { calls, expires_at }),
+            asking.end_with(ending),
+        ]
+    }
+
+    /// A message has approved or rejected the calls. Its turn takes over what the paused turn has not finished.
+    pub(super) fn decided_by_message(
+        &self,
+        waiting: &Waiting,
+        is_approved: bool,
+        at: Timestamp,
+    ) -> Vec<Effect> {
+        let route = |route: &Route| Effect::Write(FlowStep::RouteChosen { route: route.clone() });
+        let mut effects: Vec<Effect> = waiting.routes.iter().map(route).collect();
+        effects.extend(start(waiting.unfinished.clone()));
+        effects.extend(self.decided(&waiting.request, Decision::of(is_approved), at));
+        effects
+    }
+
+    fn decided(&self, request: &ApprovalRequest, decision: Decision<'_>, at: Timestamp) -> Vec<Effect> {
+        let (mut made, mut denied) = (Vec::new(), Vec::new());
+        for (place, call) in (0..).zip(request.calls.iter().cloned()) {
+            let is_rejected = match decision {
+                Decision::Approve { rejected } => rejected.contains(&place),
+                Decision::Reject => call.needs_approval || call.may_change,
+            };
+            match is_rejected {
+                true => denied.push((call, Problem::new(Code::CallDenied, "the call was not approved"))),
+                false => made.push(call),
+            }
+        }
+        if at > request.expires_at && made.iter().any(|call| call.needs_approval) {
+            return self.ask(request.calls.clone(), at).into();
+        }
+        self.make_and_refuse(made, denied)
+    }
+}
+
+fn start(calls: Vec<ProposedCall>) -> Vec<Effect> {
+    // A read after a change or a wait must come after it. A call for which an operator requires an approval counts as a change.
+    let may_change = |call: &ProposedCall| call.may_change || call.needs_approval;
+    let is_ordered = calls.iter().any(|call| {
+        may_change(call) || is_script(&call.server, &call.tool) || is_wait(&call.server, &call.tool)
+    });
+    let started = calls.into_iter().enumerate().map(|(place, call)| {
+        Effect::Write(FlowStep::McpCallStarted {
+            may_change: Some(may_change(&call)),
+            server: call.server,
+            tool: call.tool,
+            arguments: call.arguments,
+            safe_to_repeat: call.safe_to_repeat,
+            question: call.question,
+            in_turn: is_ordered && place > 0,
+            in_script: call.in_script,
+        })
+    });
+    started.collect()
+}
+
+fn refuse(refused: Vec<(ProposedCall, Problem)>) -> Vec<Effect> {
+    refused
+        .into_iter()
+        .map(|(call, problem)| Effect::Write(FlowStep::McpCallRefused { call, problem }))
+        .collect()
+}

@@ -1,0 +1,154 @@
+//! How a turn ends: with the outcomes of its calls in words, or before they are there.
+
+use troupe_protocol::conversation::TurnStatus;
+use troupe_protocol::error::{Code, Problem};
+use troupe_protocol::event::FlowStep;
+use troupe_protocol::id::TurnId;
+
+use super::{ConversationState, Effect, Running};
+use troupe_router::responder::Ending;
+use troupe_tools::results;
+
+/// Longest text that a record has room for beside the notes, in bytes of JSON.
+const STEP_TEXT_BYTES_MAX: usize = 88 * 1024;
+
+impl Running {
+    /// The end of the turn. The text comes after what a model has written already, and before what people should know.
+    pub(super) fn end_with(&self, ending: Ending) -> Effect {
+        let notes = self
+            .undecided
+            .iter()
+            .chain(&self.notes)
+            .map(|note| format!("(Note: {note}.)"));
+        // A request for approval shows all that will be sent.
+        let fits = || serde_json::json!([&self.said, &ending.text]).to_string().len() <= STEP_TEXT_BYTES_MAX;
+        let text = match ending.status == TurnStatus::ApprovalNeeded && fits() {
+            true => ending.text,
+            false => results::cut(ending.text),
+        };
+        let parts = [self.said.clone(), text].into_iter().chain(notes);
+        Effect::Write(FlowStep::AnswerReady {
+            status: ending.status,
+            text: parts
+                .filter(|part| !part.is_empty())
+                .collect::<Vec<_>>()
+                .join("\n\n"),
+            missing: ending.missing,
+            problem: ending.problem,
+            offers: ending.offers,
+        })
+    }
+}
+
+impl ConversationState {
+    pub(super) fn finish(&self, status: TurnStatus, text: String, problem: Option<Problem>) -> Effect {
+        let ending = Ending {
+            problem,
+            ..Ending::new(status, text)
+        };
+        self.running
+            .as_ref()
+            .unwrap_or(&Running::default())
+            .end_with(ending)
+    }
+
+    /// The answer made of what came of the calls.
+    pub(super) fn finish_with_outcomes(&self) -> Effect {
+        let (Some(running), Some(turn)) = (&self.running, self.turns.back()) else {
+            return self.finish(TurnStatus::Failed, String::new(), None);
+        };
+        // A model's mistakes matter only where there is nothing else.
+        let has_results = running.calls.iter().any(|call| !call.is_mistake);
+        let ended = running.calls.iter().zip(&turn.calls);
+        let ended = ended.filter(|(running, _)| !(has_results && running.is_mistake));
+        // A script reports its own calls.
+        let ended = ended.filter(|(running, _)| {
+            !running.in_script || running.outcome.as_ref().is_some_and(|outcome| outcome.is_unsure)
+        });
+        let outcomes: Vec<_> = ended
+            .filter_map(|(running, call)| Some((running.outcome.as_ref()?, call)))
+            .collect();
+        let parts = outcomes.iter().map(|(outcome, call)| {
+            let question = call.question.as_deref().filter(|_| outcomes.len() > 1);
+            (question, outcome.text.as_str())
+        });
+        // A model may have made one call twice.
+        let mut parts: Vec<(Option<&str>, &str)> = parts.collect();
+        parts.dedup();
+        let text = results::of_parts(parts.into_iter());
+        let all_failed = outcomes.iter().all(|(outcome, _)| outcome.has_failed);
+        let status = match all_failed || outcomes.iter().any(|(outcome, _)| outcome.is_unsure) {
+            true => TurnStatus::Failed,
+            false => TurnStatus::Answered,
+        };
+        let problem = outcomes.iter().find_map(|(outcome, _)| outcome.problem.clone());
+        self.finish(status, text, problem)
+    }
+
+    /// The work of the turn panicked.
+    pub fn work_panicked(&mut self) -> Vec<Effect> {
+        let problem = Problem::new(Code::Internal, "an internal error interrupted the answer");
+        let text = "An internal error interrupted the answer. Please ask again. Operators can find the cause in the trace of this question.";
+        self.break_off(TurnStatus::Failed, text, Some(problem))
+    }
+
+    /// The turn is cancelled.
+    pub fn cancelled(&mut self) -> Vec<Effect> {
+        self.break_off(TurnStatus::Cancelled, "Cancelled.", None)
+    }
+
+    /// The turn has exceeded its time limit.
+    pub fn timed_out(&mut self) -> Vec<Effect> {
+        let detail = "the answer took longer than the time limit (conversation.turn_timeout_ms)";
+        let problem = Problem::new(Code::TurnBudgetSpent, detail);
+        self.break_off(
+            TurnStatus::Failed,
+            "The answer took longer than the time limit, so I stopped. Administrators can raise the limit \
+             (conversation.turn_timeout_ms).",
+            Some(problem),
+        )
+    }
+
+    /// A server's form was not answered in time.
+    pub fn form_expired(&mut self) -> Vec<Effect> {
+        let detail = "a form was not answered within the time limit (conversation.turn_timeout_ms)";
+        let problem = Problem::new(Code::TurnBudgetSpent, detail);
+        let text = "The form was not answered within the time limit, so I stopped.";
+        self.break_off(TurnStatus::Failed, text, Some(problem))
+    }
+
+    /// The message or the decision could not be stored, so it does not count.
+    pub fn unsaid(&mut self, turn_id: TurnId) {
+        if self.steps_before_pause() == 0 {
+            self.turns.retain(|turn| turn.id != turn_id);
+        }
+        self.running = None;
+    }
+
+    /// The end of a turn of which a step could not be written down. What tools have done by then is done, and not all of it
+    /// may be told.
+    pub fn given_up(&self, problem: Problem) -> Option<FlowStep> {
+        let running = self.running.as_ref()?;
+        let warning = match running.calls.iter().any(|call| !call.safe_to_repeat) {
+            true => " A tool that may change data was already called. Check the data before you ask again.",
+            false => "",
+        };
+        let text = format!("I could not finish the answer: {}.{warning}", problem.detail);
+        self.finish(TurnStatus::Failed, text, Some(problem)).into_step()
+    }
+
+    /// Ends the turn whatever it is doing, and says what that may have been.
+    fn break_off(&self, status: TurnStatus, text: &str, problem: Option<Problem>) -> Vec<Effect> {
+        let Some(running) = &self.running else {
+            return Vec::new();
+        };
+        let is_unsure = running
+            .calls
+            .iter()
+            .any(|call| call.is_begun && call.outcome.is_none() && !call.safe_to_repeat);
+        let warning =
+            " A running call was cancelled, but may have changed data. Check the data before you ask again.";
+        let text = format!("{text}{}", if is_unsure { warning } else { "" });
+        vec![Effect::Abort, self.finish(status, text, problem)]
+    }
+}

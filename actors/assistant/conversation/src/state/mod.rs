@@ -1,0 +1,457 @@
+//! A conversation as a state machine. Pure: events go in, effects come out.
+//!
+//! The seven steps: `UserInput` → `UserQueryReceived` → (`GlazyrContextRequested` → `ContextReady` or `ContextFailed`) →
+//! `RouteChosen` → `McpCallStarted` → `McpResponseReady` or `McpCallFailed` → `AnswerReady`. Several calls may run at the
+//! same time, and a language model may request further ones after it has read the results. Each [`Effect::Write`] must be on the
+//! disk before a later effect changes anything. Turns are the fold of their steps, so reading the steps gives the same state as
+//! performing them.
+//!
+//! # Layout
+//! - `effect`: what goes in and comes out
+//! - `approval`: calls that wait for a yes; `guarding`: calls that are refused or asked for again, and the limits of a turn
+//! - `sight`: questions about what is on the screen
+//! - `response`: what follows from a response
+//! - `ending`: the answer made of the calls' outcomes; cancelling
+//! - `reading`: calls that have read what an answer says
+//! - `resumption`: turns that were interrupted
+//! - `wording`: what the loop itself says
+//! - `fold`: the turns, step by step
+//! - here: the way from the question to the calls and their outcomes
+
+mod approval;
+mod effect;
+mod ending;
+mod fold;
+mod guarding;
+mod reading;
+mod response;
+mod resumption;
+mod sight;
+pub(super) mod wording;
+
+use std::collections::VecDeque;
+use std::time::Duration;
+
+use serde_json::Value;
+use troupe_protocol::conversation::{CallForm, CallProgress, ResultTable, ToolCall, ToolOffer, Turn};
+use troupe_protocol::document::Attachment;
+use troupe_protocol::error::{Code, Problem};
+use troupe_protocol::event::FlowStep;
+use troupe_protocol::id::CorrelationId;
+use troupe_protocol::time::Timestamp;
+
+pub use approval::Decision as ApprovalChoice;
+use approval::Waiting;
+pub use effect::Effect;
+use effect::Outcome;
+pub(super) use fold::standing;
+pub use response::ModelReply;
+use sight::Sight;
+pub use sight::{Glance, ScreenResult};
+use troupe_router::responder::PlannedCall;
+use troupe_tool_calls::CallFailure;
+use troupe_tools::form::Submission;
+use troupe_tools::results;
+
+/// Most turns of a conversation. A further message is refused.
+pub const TURNS_MAX: usize = 1_000;
+/// Largest result that a step holds, in bytes of JSON. A record of the store has room for it and the names around it.
+pub(super) const RESULT_BYTES_MAX: usize = 48 * 1024;
+/// Member of the `_meta` of a result that a step holds in part: the size of the whole.
+pub(super) const RESULT_BYTES_KEY: &str = "troupe/result_bytes";
+
+/// What a turn may take.
+#[derive(Debug, Clone, Copy, PartialEq)]
+pub struct TurnLimits {
+    pub calls_max: usize,
+    /// Replies of the language model; the last one has to be the answer.
+    pub replies_max: u32,
+    /// The model's tokens, after which it has to answer with what is there.
+    pub tokens_max: u64,
+    /// How long a question for approval can be answered.
+    pub approval_expires_after: Duration,
+}
+
+impl Default for TurnLimits {
+    fn default() -> Self {
+        Self {
+            calls_max: 64,
+            replies_max: 32,
+            tokens_max: 2_000_000,
+            approval_expires_after: Duration::from_secs(600),
+        }
+    }
+}
+
+/// A call's result, and what was made of it.
+#[derive(Debug, Clone, Default, PartialEq)]
+pub struct CallResult {
+    /// A `CallToolResult`.
+    pub result: Value,
+    pub files: Vec<Attachment>,
+    pub table: Option<ResultTable>,
+}
+
+#[derive(Debug, Clone, Default)]
+struct Running {
+    /// How many steps are written.
+    steps: usize,
+    /// How many steps and calls precede the last pause. The limits of a turn count from there.
+    steps_before: usize,
+    calls_before: usize,
+    /// How often the turn has asked for an approval.
+    approvals: u32,
+    /// As many as the turn has.
+    calls: Vec<RunningCall>,
+    /// What the model has written of the answer.
+    said: String,
+    replies: u32,
+    tokens: u64,
+    /// Whether the model cannot be asked any more.
+    is_without_model: bool,
+    notes: Vec<String>,
+    /// The note that calls were not approved, until the message turns out to be a decision on them.
+    undecided: Option<String>,
+    sight: Sight,
+}
+
+#[derive(Debug, Clone)]
+struct RunningCall {
+    safe_to_repeat: bool,
+    /// Whether it waits for those before it.
+    in_turn: bool,
+    is_begun: bool,
+    attempts: u32,
+    outcome: Option<Outcome>,
+    /// Whether a language model asked for something that cannot be called.
+    is_mistake: bool,
+    in_script: bool,
+}
+
+impl RunningCall {
+    fn new(safe_to_repeat: bool) -> Self {
+        Self {
+            safe_to_repeat,
+            in_turn: false,
+            is_begun: false,
+            attempts: 0,
+            outcome: None,
+            is_mistake: false,
+            in_script: false,
+        }
+    }
+
+    /// Ends it without a result, and has that written down.
+    fn fail(&mut self, number: u32, call: &ToolCall, problem: Problem, may_have_had_effects: bool) -> Effect {
+        let outcome = Outcome::of_failure(call, problem.clone(), may_have_had_effects);
+        self.outcome.get_or_insert(outcome);
+        Effect::Write(FlowStep::McpCallFailed {
+            call: number,
+            problem,
+            may_have_had_effects,
+        })
+    }
+}
+
+impl Running {
+    /// What came of a call; what is known already stays.
+    fn end(&mut self, number: u32, outcome: Outcome) {
+        if let Some(call) = self.calls.get_mut(number as usize) {
+            call.outcome.get_or_insert(outcome);
+        }
+    }
+
+    /// Adds a note to the answer, once.
+    fn note(&mut self, note: String) {
+        if !self.notes.contains(&note) {
+            self.notes.push(note);
+        }
+    }
+
+    /// Whether a call has failed or was refused. A model's mistakes are no calls.
+    fn has_failures(&self) -> bool {
+        let mut outcomes = self
+            .calls
+            .iter()
+            .filter(|call| !call.is_mistake)
+            .flat_map(|call| &call.outcome);
+        outcomes.any(|outcome| !outcome.is_result)
+    }
+
+    fn is_calling(&self) -> bool {
+        self.calls.iter().any(|call| call.outcome.is_none())
+    }
+
+    /// Whether the calls that this one comes after went well; nothing while one of them has not ended.
+    fn went_well_before(&self, number: u32) -> Option<bool> {
+        let until_it = self.calls.get(..=number as usize)?;
+        let mut went_well = true;
+        for pair in until_it.windows(2).rev().take_while(|pair| pair[1].in_turn) {
+            went_well &= !pair[0].outcome.as_ref()?.has_failed;
+        }
+        Some(went_well)
+    }
+}
+
+/// The turns and where the last one stands.
+#[derive(Debug, Clone, Default)]
+pub struct ConversationState {
+    turns: VecDeque<Turn>,
+    running: Option<Running>,
+    /// The calls that the next message may approve.
+    waiting: Option<Waiting>,
+    /// The request that continued a paused turn last, and the number of that pause.
+    decided_by: Option<(CorrelationId, Option<u32>)>,
+    limits: TurnLimits,
+    /// Whether there is a language model to lead turns.
+    has_model: bool,
+}
+
+impl ConversationState {
+    /// The same with these limits, and led by a language model or not.
+    #[must_use]
+    pub fn within(self, limits: TurnLimits, has_model: bool) -> Self {
+        Self {
+            limits,
+            has_model,
+            ..self
+        }
+    }
+
+    /// Whether a language model leads the turns from now on: one may be connected or disconnected at any time.
+    pub fn lead_by_model(&mut self, has_model: bool) {
+        self.has_model = has_model;
+    }
+
+    /// The turns, oldest first.
+    pub fn turns(&self) -> impl ExactSizeIterator<Item = &Turn> + DoubleEndedIterator {
+        self.turns.iter()
+    }
+
+    /// The turn that is not over yet.
+    pub fn running_turn(&self) -> Option<&Turn> {
+        self.running.as_ref().and_then(|_| self.turns.back())
+    }
+
+    pub fn last_turn(&self) -> Option<&Turn> {
+        self.turns.back()
+    }
+
+    /// How many steps of the running turn are written: the number of the next one.
+    pub fn steps_written(&self) -> usize {
+        self.running.as_ref().map_or(0, |running| running.steps)
+    }
+
+    /// How many steps of the running turn precede its last pause.
+    pub fn steps_before_pause(&self) -> usize {
+        self.running.as_ref().map_or(0, |running| running.steps_before)
+    }
+
+    /// The person's time zone: the last one that a client has named, or the node's.
+    pub fn time_zone(turns: &[Turn]) -> jiff::tz::TimeZone {
+        let name = turns
+            .iter()
+            .rev()
+            .find_map(|turn| turn.client.as_ref()?.time_zone.as_deref());
+        name.and_then(|name| jiff::tz::TimeZone::get(name).ok())
+            .unwrap_or_else(jiff::tz::TimeZone::system)
+    }
+
+    /// A person sends a message. Only when no turn is running.
+    pub fn said(&mut self, text: &str, attachments: Vec<Attachment>, at: Timestamp) -> Vec<Effect> {
+        self.running = Some(self.begun_by(text));
+        let mut effects = vec![Effect::Write(FlowStep::UserQueryReceived {
+            text: text.to_owned(),
+            replaces: None,
+            client: None,
+        })];
+        if !attachments.is_empty() {
+            effects.push(Effect::Write(FlowStep::DocumentsAttached { attachments }));
+        }
+        effects.extend(self.begin(text, at));
+        effects
+    }
+
+    /// The first thing to do for a message.
+    fn begin(&self, text: &str, at: Timestamp) -> Vec<Effect> {
+        match self.submission(text) {
+            Some(submission) => vec![Effect::Run(Box::new(submission))],
+            None => self.decision(text, at).unwrap_or_else(|| vec![self.think()]),
+        }
+    }
+
+    /// The form that a message submits, if it does.
+    fn submission(&self, text: &str) -> Option<Submission> {
+        let offers = || self.turns.iter().flat_map(|turn| &turn.offers);
+        Submission::read(text, |server, tool| {
+            offers().any(|offer| offer.server == server && offer.tool == tool)
+        })
+    }
+
+    /// What the person has asked for with a form: the question for which it was offered, or else the message itself.
+    pub fn request_behind(&self, form: &Submission) -> &str {
+        let is_it = |offer: &ToolOffer| offer.server == form.server && offer.tool == form.tool;
+        let offering = self.turns.iter().rfind(|turn| turn.offers.iter().any(is_it));
+        offering.or(self.turns.back()).map_or("", |turn| &turn.question)
+    }
+
+    /// The server reports how far a call is. Answers whether the call is still running.
+    pub fn call_progressed(&mut self, number: u32, progress: CallProgress) -> bool {
+        let place = number as usize;
+        let running = self.running.as_ref().and_then(|running| running.calls.get(place));
+        let is_running = running.is_some_and(|call| call.outcome.is_none());
+        let call = self.turns.back_mut().and_then(|turn| turn.calls.get_mut(place));
+        let Some(call) = call.filter(|_| is_running) else {
+            return false;
+        };
+        call.progress = Some(progress);
+        true
+    }
+
+    /// The server of a call shows a form, or no longer does.
+    pub fn call_asks(&mut self, number: u32, form: Option<CallForm>) {
+        let call = self
+            .turns
+            .back_mut()
+            .and_then(|turn| turn.calls.get_mut(number as usize));
+        if let Some(call) = call.filter(|call| !call.is_over()) {
+            call.form = form;
+        }
+    }
+
+    /// A call brought a result.
+    pub fn call_answered(&mut self, number: u32, result: CallResult, duration_ms: u64) -> Vec<Effect> {
+        let CallResult { result, files, table } = result;
+        let (Some(running), Some(turn)) = (self.running.as_mut(), self.turns.back()) else {
+            return Vec::new();
+        };
+        let outcome = Outcome::of_result(&result);
+        let seen = sight::in_result(turn.calls.get(number as usize), &result);
+        let result = kept(result, &outcome.text);
+        running.end(number, outcome);
+        let mut effects = vec![Effect::Write(FlowStep::McpResponseReady {
+            call: number,
+            result,
+            duration_ms,
+            files,
+            table,
+        })];
+        effects.extend(seen);
+        effects.extend(self.go_on());
+        effects
+    }
+
+    /// A script waits for these calls. It runs again once they have ended.
+    pub fn script_waits(&mut self, number: u32, planned: &[PlannedCall], at: Timestamp) -> Vec<Effect> {
+        let Some(script) = self
+            .running
+            .as_mut()
+            .and_then(|running| running.calls.get_mut(number as usize))
+        else {
+            return Vec::new();
+        };
+        script.is_begun = false;
+        if let Some(running) = self.running.as_mut() {
+            running.note_replaced(&planned.iter().map(PlannedCall::proposed).collect::<Vec<_>>());
+        }
+        self.propose(planned, true, at)
+    }
+
+    /// A call brought no result. It is made once more where that is safe.
+    pub fn call_failed(&mut self, number: u32, failure: CallFailure) -> Vec<Effect> {
+        let (Some(running), Some(turn)) = (self.running.as_mut(), self.turns.back()) else {
+            return Vec::new();
+        };
+        let place = number as usize;
+        let (Some(state), Some(call)) = (running.calls.get_mut(place), turn.calls.get(place)) else {
+            return Vec::new();
+        };
+        let is_safe = state.safe_to_repeat || !failure.may_have_had_effects;
+        if failure.is_retryable && is_safe && state.attempts == 0 {
+            state.attempts += 1;
+            return vec![Effect::Call { number }];
+        }
+        let may_have_had_effects = failure.may_have_had_effects && !state.safe_to_repeat;
+        let mut effects = vec![state.fail(number, call, failure.problem, may_have_had_effects)];
+        effects.extend(self.go_on());
+        effects
+    }
+
+    /// Makes the calls whose turn has come; once all have ended, what follows from their outcomes.
+    pub fn go_on(&mut self) -> Vec<Effect> {
+        let mut effects = self.due();
+        let Some(running) = self.running.as_ref().filter(|running| !running.is_calling()) else {
+            return effects;
+        };
+        // A model can check what came of a call that timed out. If the server or the node has died, the person decides.
+        let mut outcomes = running.calls[running.calls_before..]
+            .iter()
+            .flat_map(|call| &call.outcome);
+        let has_died = |outcome: &Outcome| {
+            outcome.has_code(Code::UpstreamDied) || outcome.has_code(Code::CallOutcomeUnknown)
+        };
+        let is_lost = outcomes.any(|outcome| outcome.is_unsure && has_died(outcome));
+        effects.push(match !is_lost && (self.thinks() || !running.has_failures()) {
+            true => self.think(),
+            false => self.finish_with_outcomes(),
+        });
+        effects
+    }
+
+    /// Makes the calls whose turn has come: most wait for no other. What was to come after one that failed is not made.
+    fn due(&mut self) -> Vec<Effect> {
+        let (Some(running), Some(turn)) = (self.running.as_mut(), self.turns.back()) else {
+            return Vec::new();
+        };
+        let script_waits = running
+            .calls
+            .iter()
+            .any(|call| call.in_script && call.outcome.is_none());
+        let mut effects = Vec::new();
+        for (number, call) in (0..).zip(&turn.calls) {
+            let went_well = running.went_well_before(number);
+            let state = running.calls.get_mut(number as usize);
+            let state = state.filter(|state| state.outcome.is_none() && !state.is_begun);
+            let state = state.filter(|state| state.in_script || !script_waits);
+            let (Some(state), Some(went_well)) = (state, went_well) else {
+                continue;
+            };
+            effects.push(if went_well {
+                state.is_begun = true;
+                Effect::Call { number }
+            } else {
+                let problem = Problem::new(
+                    Code::CallCancelled,
+                    "the call was not started, because a previous call failed",
+                );
+                state.fail(number, call, problem, false)
+            });
+        }
+        // The script's last calls were just cancelled, so no further outcome will continue it.
+        if script_waits
+            && running
+                .calls
+                .iter()
+                .all(|call| !call.in_script || call.outcome.is_some())
+        {
+            effects.push(Effect::GoOn);
+        }
+        effects
+    }
+}
+
+/// Of a result that is too large, only the answer is stored.
+fn kept(result: Value, answer: &str) -> Value {
+    let bytes = result.to_string().len();
+    if bytes <= RESULT_BYTES_MAX {
+        return result;
+    }
+    serde_json::json!({
+        "content": [{"type": "text", "text": answer}],
+        "isError": results::is_error(&result),
+        "_meta": {RESULT_BYTES_KEY: bytes},
+    })
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,193 @@
+//! Values of a conversation that may be larger than a record: the pages of its transcript, large results, and the stages of scripts.
+//!
+//! A value is JSON text. A short one is a single record. A long one is written in parts first, under a name of its own; the record
+//! that names the parts is written together with a step, so a value exists exactly if its step does.
+
+use serde::de::DeserializeOwned;
+use serde::{Deserialize, Serialize};
+use troupe_protocol::id::{ConversationId, TurnId};
+use troupe_runtime::Deadline;
+use troupe_store::life_cycle::{Audit, LifeCycle, PersonalData, Restore};
+use troupe_store::replicated::WRITE_WITHIN;
+use troupe_store::{RecordBatch, ReplicatedTree, Store, StoreError, WriteError};
+use ulid::Ulid;
+
+const TREE: &str = "conversation.contents";
+const SCHEMA_VERSION: u16 = 1;
+/// Longest value that shares a write with steps.
+const SHORT_BYTES_MAX: usize = 8 * 1024;
+/// A part fits into a record even if each of its bytes is escaped, and two fit into a write.
+const PART_BYTES_MAX: usize = 44 * 1024;
+const PARTS_PER_WRITE: usize = 2;
+
+const LIFE_CYCLE: LifeCycle = LifeCycle::new(Restore::Replace, PersonalData::ErasedByOwner, Audit::None);
+
+/// A stored value, or a part of one.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Content {
+    Text(String),
+    /// The text is in the records `PREFIX/0000` and so on.
+    Parts {
+        prefix: String,
+        count: usize,
+    },
+}
+
+/// A value that exists once this record is written.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct PreparedContent {
+    key: String,
+    content: Content,
+}
+
+/// What a value is, within its turn.
+#[derive(Debug, Clone, Copy)]
+pub(crate) enum ContentName {
+    /// The page of the transcript that ends before the step of this number.
+    Page(usize),
+    /// The result of the call of this number.
+    Result(u32),
+    /// The stage of a script that ends before the step of this number.
+    Stage(usize),
+    /// What the phrasebook wants to know later.
+    Memo,
+    /// The reads that no turn shows.
+    Reads,
+}
+
+#[derive(Clone)]
+pub(crate) struct Contents {
+    store: Store,
+    pub tree: ReplicatedTree<Content>,
+}
+
+impl Contents {
+    pub fn open(store: &Store) -> Self {
+        Self {
+            store: store.clone(),
+            tree: store.replicated(TREE, SCHEMA_VERSION, LIFE_CYCLE),
+        }
+    }
+
+    pub fn key(id: ConversationId, turn: TurnId, name: ContentName) -> String {
+        match name {
+            ContentName::Page(step) => format!("{id}/{turn}/page/{step:06}"),
+            ContentName::Result(call) => format!("{id}/{turn}/result/{call:06}"),
+            ContentName::Stage(step) => format!("{id}/{turn}/stage/{step:06}"),
+            ContentName::Memo => format!("{id}/{turn}/memo"),
+            ContentName::Reads => format!("{id}/{turn}/reads"),
+        }
+    }
+
+    /// Writes the parts of a value, if it needs any.
+    pub async fn prepare(
+        &self,
+        key: String,
+        value: &(impl Serialize + Sync),
+    ) -> Result<PreparedContent, WriteError> {
+        let text = serde_json::to_string(value).unwrap_or_default();
+        if text.len() <= SHORT_BYTES_MAX {
+            let content = Content::Text(text);
+            return Ok(PreparedContent { key, content });
+        }
+        let prefix = format!("{key}/{}", Ulid::generate());
+        let (mut rest, mut count) = (text.as_str(), 0);
+        while !rest.is_empty() {
+            let mut batch = RecordBatch::default();
+            for _ in 0..PARTS_PER_WRITE {
+                let (part, after) = rest.split_at(rest.floor_char_boundary(PART_BYTES_MAX));
+                if !part.is_empty() {
+                    let part = Content::Text(part.to_owned());
+                    self.tree
+                        .put_into(&mut batch, &format!("{prefix}/{count:04}"), &part)?;
+                    (rest, count) = (after, count + 1);
+                }
+            }
+            self.store
+                .write_records(batch, Deadline::within(WRITE_WITHIN))
+                .await?;
+        }
+        let content = Content::Parts { prefix, count };
+        Ok(PreparedContent { key, content })
+    }
+
+    pub fn put_into(&self, batch: &mut RecordBatch, prepared: &PreparedContent) -> Result<(), StoreError> {
+        self.tree.put_into(batch, &prepared.key, &prepared.content)
+    }
+
+    /// Writes a value without a step.
+    pub async fn put(&self, key: String, value: &(impl Serialize + Sync)) -> Result<(), WriteError> {
+        let PreparedContent { key, content } = self.prepare(key, value).await?;
+        self.tree.put(&key, &content).await
+    }
+
+    /// Nothing if there is no such value, or if it is damaged: what a model reads can be made again from the steps.
+    pub fn get<T: DeserializeOwned>(&self, key: &str) -> Option<T> {
+        self.get_or(key, None)
+    }
+
+    /// As [`get`](Self::get), as if `unstored` were written.
+    pub fn get_or<T: DeserializeOwned>(&self, key: &str, unstored: Option<&PreparedContent>) -> Option<T> {
+        let record = |key: &str| match unstored {
+            Some(unstored) if unstored.key == key => Some(unstored.content.clone()),
+            _ => self.tree.get(key).ok().flatten(),
+        };
+        let text = match record(key)? {
+            Content::Text(text) => text,
+            Content::Parts { prefix, count } => {
+                let part = |number| match record(&format!("{prefix}/{number:04}"))? {
+                    Content::Text(text) => Some(text),
+                    Content::Parts { .. } => None,
+                };
+                (0..count).map(part).collect::<Option<String>>()?
+            }
+        };
+        serde_json::from_str(&text).ok()
+    }
+
+    /// The keys of a conversation's pages with their turns, oldest first.
+    pub fn pages(&self, id: ConversationId) -> Vec<(TurnId, String)> {
+        self.keys_of(id, "page")
+    }
+
+    /// As [`pages`](Self::pages), for the stages of scripts.
+    pub fn stages(&self, id: ConversationId) -> Vec<(TurnId, String)> {
+        self.keys_of(id, "stage")
+    }
+
+    fn keys_of(&self, id: ConversationId, wanted: &str) -> Vec<(TurnId, String)> {
+        let keys = self.tree.keys_with_prefix(&format!("{id}/")).flatten();
+        let page = |key: String| match key.split('/').collect::<Vec<_>>().as_slice() {
+            [_, turn, kind, _] if *kind == wanted => Some((turn.parse().ok()?, key.clone())),
+            _ => None,
+        };
+        keys.filter_map(page).collect()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    #![allow(clippy::unwrap_used)]
+    use super::*;
+
+    #[tokio::test(flavor = "multi_thread")]
+    async fn a_long_value_exists_only_with_its_record() {
+        let folder = tempfile::tempdir().unwrap();
+        let contents = Contents::open(&Store::open(folder.path()).unwrap());
+        let (id, turn) = (ConversationId::from_ulid(Ulid(1)), TurnId::from_ulid(Ulid(2)));
+        let key = Contents::key(id, turn, ContentName::Page(3));
+        let value = "\"\\".repeat(60_000) + &"日本".repeat(30_000);
+        contents
+            .prepare(key.clone(), &"stale".repeat(50_000))
+            .await
+            .unwrap();
+        assert_eq!(
+            (contents.get::<String>(&key), contents.pages(id)),
+            (None, Vec::new())
+        );
+        contents.put(key.clone(), &value).await.unwrap();
+        assert_eq!(contents.get(&key), Some(value));
+        assert_eq!(contents.pages(id), [(turn, key)]);
+    }
+}

@@ -1,0 +1,35 @@
+//! What turns with a language model need of the rest of the node.
+
+use std::sync::Arc;
+use troupe_documents::attachments::AttachmentReader;
+
+use futures::future::BoxFuture;
+use troupe_cluster::RefreshView;
+use troupe_protocol::access::Principal;
+use troupe_protocol::document::Attachment;
+use troupe_protocol::error::Problem;
+use troupe_protocol::language_model::ModelUsage;
+use troupe_providers::meter::TokenMeter;
+
+use troupe_providers::Picture;
+use troupe_runtime::Deadline;
+
+/// The services that only a language model uses. A service that is absent adds nothing, and limits nothing.
+#[derive(Clone, Default)]
+pub struct ModelServices {
+    pub attachments: Option<Arc<dyn AttachmentReader>>,
+    pub meter: Option<Arc<dyn TokenMeter>>,
+    pub introduction: Option<IntroductionLookup>,
+    /// Brings the node's models up to date with the records that it has applied.
+    pub refresh: Option<RefreshView>,
+}
+
+/// What the server of this name says about itself.
+pub type IntroductionLookup = Arc<dyn Fn(&str) -> Introduction + Send + Sync>;
+
+/// A server's description and instructions. Both may be empty.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct Introduction {
+    pub description: String,
+    pub instructions: String,
+}

@@ -1,0 +1,379 @@
+//! The work of a turn that runs beside its actor: reading the screen and calling tools. The result comes back as a message.
+
+use std::panic::AssertUnwindSafe;
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use futures::FutureExt;
+use serde_json::Value;
+use troupe_protocol::access::{Principal, ToolAnnotations};
+use troupe_protocol::conversation::{Scope, ToolCall};
+use troupe_protocol::error::{Code, Problem};
+use troupe_protocol::id::{ConversationId, TurnId};
+use troupe_store::WriteError;
+
+use super::actor::ConversationActor;
+use super::calling::files::keep_files;
+use super::calling::received::{ReceivedData, store_reads};
+use super::calling::script::{Stage, StageHost};
+use super::responding::{check, wait_for_servers};
+use super::results::keeping::{Keeping, with_whole_result};
+use super::shared::ConversationContext;
+use super::state::{CallResult, Glance};
+use super::storage::contents::{ContentName, Contents, PreparedContent};
+use super::thinking::ResultId;
+use super::{ConversationMessage, ConversationsHandle, now};
+use troupe_router::responder::PlannedCall;
+use troupe_runtime::{Context, Deadline};
+use troupe_tool_calls::{CallExtras, CallFailure, long};
+use troupe_tools::Arguments;
+use troupe_tools::general::{WAIT_SECONDS_MAX, is_script, is_wait};
+
+/// Longest wait for the content of the screen. Then the turn continues without it.
+const LOOK_WITHIN: Duration = Duration::from_secs(10);
+
+/// How the wait for a call begins.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Start {
+    Send,
+    /// An earlier actor has begun this long call.
+    Rejoin,
+}
+
+/// One call of a turn.
+struct CallWork {
+    shared: Arc<ConversationContext>,
+    conversation: ConversationId,
+    id: ResultId,
+    call: ToolCall,
+    start: Start,
+    scope: Scope,
+    principal: Principal,
+    received: ReceivedData,
+    deadline: Deadline,
+    extras: CallExtras,
+}
+
+/// What the turn knows of a script.
+struct ScriptSoFar {
+    /// Its calls, with their numbers.
+    made: Vec<(u32, ToolCall)>,
+    /// The turns that may have its stages.
+    turns: Vec<TurnId>,
+    /// The number of the turn's next step.
+    step: usize,
+    /// Whether the turn was interrupted.
+    is_resumed: bool,
+}
+
+enum Called {
+    Result(Value),
+    ScriptWaits(Vec<PlannedCall>, PreparedContent),
+}
+
+impl ConversationActor {
+    pub(super) fn look(&mut self, glance: Glance, ctx: &Context<Self>) {
+        let Some(current) = self.current.as_mut() else {
+            return;
+        };
+        let (turn_id, principal) = (current.turn_id, current.principal.clone());
+        let eyes = Arc::clone(&self.shared.services.eyes);
+        let deadline = current.deadline.earlier(Deadline::within(LOOK_WITHIN));
+        // The look passes no gate, so a restricted key needs the right to the tool that does the same.
+        let access = self.shared.approval_within(&current.scope).access;
+        let reads = ToolAnnotations::of_hints([Some(true), None, None, None]);
+        let may_look = !principal.is_restricted
+            || access.shows_tool(&principal, troupe_tools::SERVER_NAME, "look_at_screen", reads);
+        let work = async move {
+            let seen = match may_look {
+                true => eyes.look(&principal, glance.want, glance.age_max, deadline).await,
+                false => Err(Problem::new(
+                    Code::AccessDenied,
+                    "the API key may not call `look_at_screen`",
+                )),
+            };
+            let seen = Box::new(seen.map(Box::new));
+            ConversationMessage::Seen { turn_id, seen }
+        };
+        current
+            .work
+            .push(ctx.spawn_to_self("look at the screen", guarded(turn_id, work)));
+    }
+
+    pub(super) fn call(&mut self, number: u32, start: Start, ctx: &Context<Self>) {
+        let call = self
+            .state
+            .last_turn()
+            .and_then(|turn| turn.calls.get(number as usize));
+        let script = call.filter(|call| is_script(&call.server, &call.tool));
+        let script = script.map(|_| self.script_so_far(number));
+        let forms = self.form_asker(number, ctx);
+        let (Some(current), Some(call)) = (self.current.as_mut(), call.cloned()) else {
+            return;
+        };
+        if !wait_of(&call).is_zero() {
+            current.extend(wait_of(&call), ctx);
+        }
+        let (turn_id, mailbox) = (current.turn_id, ctx.mailbox().clone());
+        let report = move |progress| {
+            let message = ConversationMessage::CallProgressed {
+                turn_id,
+                number,
+                progress,
+            };
+            // A full mailbox misses no more than a number on the screen.
+            let _ = mailbox.tell(message);
+        };
+        let id = ResultId {
+            turn: turn_id,
+            call: number,
+        };
+        let keeping = Keeping {
+            contents: self.shared.trees.contents.clone(),
+            conversation: self.id,
+            id,
+            kept_bytes: Arc::clone(&current.kept_bytes),
+        };
+        let work = CallWork {
+            shared: Arc::clone(&self.shared),
+            conversation: self.id,
+            id,
+            call,
+            start,
+            scope: current.scope.clone(),
+            principal: current.principal.clone(),
+            received: self.shared.received(self.id, self.state.turns()),
+            deadline: current.deadline,
+            extras: CallExtras {
+                report: Some(Arc::new(report)),
+                forms,
+                long_call: self.state.last_turn().and_then(|turn| long::id_of(turn, number)),
+                ..CallExtras::default()
+            },
+        };
+        let work = guarded(turn_id, work.run(script, keeping));
+        current.work.push(ctx.spawn_to_self("call tool", work));
+    }
+
+    fn script_so_far(&self, number: u32) -> ScriptSoFar {
+        let calls = self.state.last_turn().into_iter().flat_map(|turn| &turn.calls);
+        let made = (0..).zip(calls).filter(|(_, call)| call.script == Some(number));
+        let standing = self.state.turns().filter(|turn| !turn.is_replaced);
+        ScriptSoFar {
+            made: made.map(|(number, call)| (number, call.clone())).collect(),
+            turns: standing.map(|turn| turn.id).collect(),
+            step: self.state.steps_written(),
+            is_resumed: self.current.as_ref().is_some_and(|current| current.is_resumed),
+        }
+    }
+}
+
+impl CallWork {
+    async fn run(self, script: Option<ScriptSoFar>, keeping: Keeping) -> ConversationMessage {
+        let (turn_id, number) = (self.id.turn, self.id.call);
+        ConversationsHandle::until_here(&self.shared.services.cluster, self.conversation).await;
+        let began = Instant::now();
+        let called = match script {
+            Some(script) => self.run_stage(script).await,
+            None => self.call(self.extras.clone()).await.map(Called::Result),
+        };
+        let duration_ms = match (self.start, self.call.started_at) {
+            (Start::Rejoin, Some(at)) => now().unix_ms().abs_diff(at.unix_ms()),
+            _ => began.elapsed().as_millis() as u64,
+        };
+        let (outcome, kept) = match called {
+            Ok(Called::ScriptWaits(planned, stage)) => {
+                return ConversationMessage::ScriptWaits {
+                    turn_id,
+                    number,
+                    planned,
+                    stage,
+                };
+            }
+            Ok(Called::Result(mut result)) => {
+                let mut files = Vec::new();
+                if let Some(keeper) = self.shared.services.files.as_deref() {
+                    files = keep_files(
+                        keeper,
+                        &mut result,
+                        &self.call,
+                        self.conversation,
+                        &self.principal,
+                    )
+                    .await;
+                }
+                let (kept, table) = keeping.keep(&result).await;
+                (Ok(Box::new(CallResult { result, files, table })), kept)
+            }
+            Err(failure) => (Err(*failure), None),
+        };
+        ConversationMessage::CallEnded {
+            turn_id,
+            number,
+            outcome,
+            kept,
+            duration_ms,
+        }
+    }
+
+    async fn call(&self, extras: CallExtras) -> Result<Value, Box<CallFailure>> {
+        let call = &self.call;
+        let approval = self.shared.approval_within(&self.scope);
+        let principal = &approval.caller_with(&self.principal, &self.received);
+        if self.start == Start::Rejoin {
+            let begun = self.shared.services.caller.upstreams().zip(extras.long_call);
+            let (upstreams, id) = begun.ok_or_else(|| Box::new(CallFailure::interrupted()))?;
+            let mut reader = principal.clone();
+            reader.via.clone_from(&approval.via);
+            if let Some(result) = long::rejoin(upstreams, id, &reader, extras.report.clone()).await? {
+                return Ok(result);
+            }
+        }
+        let arguments: Arguments = call.arguments.as_object().cloned().unwrap_or_default();
+        let (router, caller) = self.shared.within(&self.scope);
+        // Settings and access rules may have changed since the call was planned.
+        let known = router
+            .with_accounts_of(principal)
+            .await
+            .tool(&call.server, &call.tool, principal);
+        if let Some(failure) =
+            known.and_then(|tool| approval.refuses_start(&tool, &arguments, principal, call.started_at))
+        {
+            return Err(Box::new(failure));
+        }
+        let called = caller.call_with(
+            &call.server,
+            &call.tool,
+            arguments,
+            principal,
+            self.deadline,
+            extras,
+        );
+        called.await.map_err(Box::new)
+    }
+
+    /// Runs a script until it ends, or waits for calls that the turn has to make.
+    async fn run_stage(&self, script: ScriptSoFar) -> Result<Called, Box<CallFailure>> {
+        let (conversation, contents) = (self.conversation, &self.shared.trees.contents);
+        if script.is_resumed {
+            wait_for_servers(&self.shared.services.router).await;
+        }
+        let is_further = !script.made.is_empty();
+        let stages = match is_further {
+            true => self.stages(&script.turns)?,
+            false => Vec::new(),
+        };
+        let whole = |(number, call)| {
+            with_whole_result(
+                contents,
+                conversation,
+                ResultId {
+                    call: number,
+                    ..self.id
+                },
+                call,
+            )
+        };
+        let made: Vec<ToolCall> = script.made.into_iter().map(whole).collect();
+        let mut tools = self
+            .shared
+            .tools_in(
+                conversation,
+                &self.scope,
+                &self.principal,
+                self.received.clone(),
+                self.deadline,
+            )
+            .await;
+        tools.forms = self.extras.forms.clone();
+        let host = Arc::new(StageHost::new(tools, stages, &made));
+        let extras = CallExtras {
+            script: Some(host.clone()),
+            is_further,
+            ..self.extras.clone()
+        };
+        let result = self.call(extras).await?;
+        let mut reads = host.tools().received.lock().reads.clone();
+        reads.retain(|read| !self.received.reads.contains(read));
+        store_reads(contents, conversation, reads)
+            .await
+            .map_err(|error| not_stored(&error))?;
+        let Some((stage, mut planned)) = host.suspension(&result)? else {
+            return Ok(Called::Result(result));
+        };
+        check(
+            &mut planned,
+            "",
+            false,
+            true,
+            &*self.shared.services.phrasebook,
+            host.tools(),
+        )
+        .await;
+        let key = Contents::key(conversation, self.id.turn, ContentName::Stage(script.step));
+        let stage = contents
+            .prepare(key, &stage)
+            .await
+            .map_err(|error| not_stored(&error))?;
+        Ok(Called::ScriptWaits(planned, stage))
+    }
+
+    /// The stages of the script that ran last, oldest first. Without one of them, the script would repeat its changes.
+    fn stages(&self, turns: &[TurnId]) -> Result<Vec<Stage>, Box<CallFailure>> {
+        let (contents, mut stages) = (&self.shared.trees.contents, Vec::new());
+        let keys = contents.stages(self.conversation).into_iter().rev();
+        for (_, key) in keys.filter(|(turn, _)| turns.contains(turn)) {
+            let Some(stage) = contents.get::<Stage>(&key) else {
+                break;
+            };
+            let is_first = stage.start.is_some();
+            stages.push(stage);
+            if is_first {
+                stages.reverse();
+                return Ok(stages);
+            }
+        }
+        let detail =
+            "the script cannot continue, because the results of its earlier calls are no longer stored";
+        Err(Box::new(CallFailure::not_done(Code::CallCancelled, detail)))
+    }
+}
+
+fn not_stored(error: &WriteError) -> CallFailure {
+    CallFailure {
+        problem: Problem::from(error),
+        may_have_had_effects: false,
+        is_retryable: false,
+    }
+}
+
+/// How long a call only waits.
+pub(super) fn wait_of(call: &ToolCall) -> Duration {
+    let seconds = call.arguments["seconds"]
+        .as_u64()
+        .filter(|_| is_wait(&call.server, &call.tool));
+    Duration::from_secs(seconds.unwrap_or(0).min(WAIT_SECONDS_MAX))
+}
+
+/// Without the value, a responder reads what the steps have.
+pub(super) async fn stored(
+    contents: &Contents,
+    key: String,
+    value: &(impl serde::Serialize + Sync),
+) -> Option<PreparedContent> {
+    let prepared = contents.prepare(key, value).await;
+    prepared
+        .inspect_err(|error| tracing::warn!(%error, "cannot store a content of a conversation"))
+        .ok()
+}
+
+/// Reports a panic in the work of a turn, which would otherwise wait for its end.
+pub(super) async fn guarded(
+    turn_id: TurnId,
+    work: impl Future<Output = ConversationMessage>,
+) -> ConversationMessage {
+    match AssertUnwindSafe(work).catch_unwind().await {
+        Ok(message) => message,
+        Err(_) => ConversationMessage::WorkPanicked { turn_id },
+    }
+}

@@ -1,0 +1,24 @@
+//! Documents in compactions and erasures.
+
+use troupe_policy::data_owner::{DataOwner, Step, failed};
+use troupe_policy::erasure::Erasure;
+use troupe_protocol::access::ErasedUser;
+
+use crate::DocumentsHandle;
+
+impl DataOwner for DocumentsHandle {
+    fn sweep(&self) -> Step<'_> {
+        Box::pin(async {
+            self.remove_expired(jiff::Timestamp::now().into()).await;
+            Ok(())
+        })
+    }
+
+    fn erase<'a>(&'a self, erasure: &'a Erasure, erased: &'a mut ErasedUser) -> Step<'a> {
+        Box::pin(async {
+            let outcome = self.erase(&erasure.identities(), &erasure.pseudonym()).await;
+            (erased.documents, erased.kept_collections) = outcome.map_err(failed)?;
+            Ok(())
+        })
+    }
+}

@@ -1,0 +1,357 @@
+//! Finding passages: those that fit a question, and those around one. Finding pictures: those that look like one.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+use std::time::Duration;
+
+use troupe_protocol::access::Principal;
+use troupe_protocol::document::{
+    CollectionName, DocumentId, FOUND_PASSAGES_DEFAULT, FOUND_PASSAGES_MAX, FoundPassage, Passage,
+    SIMILAR_PICTURES_MAX, SimilarPicture,
+};
+
+use super::error::DocumentError;
+use super::handle::{DocumentsHandle, FETCH_WITHIN};
+use super::index::{SearchQuery, Segment, named, whole};
+use super::meaning::Searched;
+use super::quoting::{self, Candidate, SURE_MIN};
+use super::rerank::{self, READ_AGAIN};
+use super::view::Entry;
+use troupe_runtime::Deadline;
+use troupe_words::analysis;
+use troupe_words::letters;
+use troupe_words::thesaurus;
+
+/// Longest question, in bytes.
+const QUESTION_BYTES_MAX: usize = 32 * 1024;
+/// Timeout for the question's vector; then the search uses words only.
+const VECTOR_WITHIN: Duration = Duration::from_millis(500);
+/// Timeout for reranking; then the passages keep their order.
+const READ_WITHIN: Duration = Duration::from_secs(8);
+/// The last letter of the Latin alphabet and its variants. The reranking model reads no other script.
+const LATIN_LETTER_MAX: char = '\u{24f}';
+/// Search terms for what an abbreviation may mean.
+const WRITTEN_OUT_MAX: usize = 8;
+/// Passages that are shown on each side of one.
+const PASSAGES_AROUND: usize = 3;
+/// Passages that are shown when none is named.
+const PASSAGES_SHOWN: usize = 100;
+/// The lowest similarity of reported pictures. Of 142 photographs of animals, plants, foods and vehicles, three pairs in a
+/// thousand of different kinds reach it; cropped, rotated, darkened and mirrored copies stay above it.
+const LIKENESS_MIN: f32 = 0.3;
+
+/// A search, with its restrictions.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct Search {
+    pub text: String,
+    /// Only in this collection.
+    pub collection: Option<CollectionName>,
+    /// Only in these documents; in all when there are none.
+    pub documents: Vec<DocumentId>,
+    /// How many passages at most.
+    pub limit: Option<u32>,
+}
+
+/// What a search found.
+#[derive(Debug, Clone, Default, PartialEq)]
+pub struct SearchResult {
+    /// The best first.
+    pub passages: Vec<FoundPassage>,
+    /// The statement of the first passage that answers best.
+    pub quoted: Option<Candidate>,
+}
+
+/// A document with its segment, if this node has loaded the segment.
+fn searched(entry: Arc<Entry>) -> Option<(Arc<Entry>, Searched)> {
+    let (id, segment) = (entry.derived()?.segment.clone(), entry.segment.clone()?);
+    Some((entry, Searched { id, segment }))
+}
+
+impl DocumentsHandle {
+    /// The passages that fit a question best, among those that the principal may see. One that has the answer comes first.
+    ///
+    /// # Errors
+    /// When the principal cannot see a named document or collection, or the question is empty or too long.
+    pub async fn search(
+        &self,
+        search: &Search,
+        principal: &Principal,
+    ) -> Result<SearchResult, DocumentError> {
+        let bytes = search.text.trim().len();
+        if !(1..=QUESTION_BYTES_MAX).contains(&bytes) {
+            let bytes_max = QUESTION_BYTES_MAX;
+            return Err(DocumentError::Question { bytes, bytes_max });
+        }
+        let mut entries: Vec<Arc<Entry>> = Vec::new();
+        for id in search.documents.iter().collect::<BTreeSet<_>>() {
+            entries.push(self.entry(*id, principal).await?);
+        }
+        // Several IDs may be versions of one document.
+        entries.sort_by_key(|entry| entry.record.id);
+        entries.dedup_by_key(|entry| entry.record.id);
+        if search.documents.is_empty() {
+            entries.extend(self.view().visible(principal).cloned());
+        }
+        if let Some(wanted) = &search.collection {
+            entries.retain(|entry| entry.record.collection == *wanted);
+        }
+        if let Some(collection) = &search.collection
+            && entries.is_empty()
+            && !collection.is_personal()
+            && !self.is_empty(collection, principal)
+        {
+            return Err(DocumentError::NoCollection(collection.to_string()));
+        }
+        let question = self.question(search.text.trim()).await;
+        let limit = search
+            .limit
+            .unwrap_or(FOUND_PASSAGES_DEFAULT)
+            .clamp(1, FOUND_PASSAGES_MAX) as usize;
+        let (entries, searched): (Vec<_>, Vec<_>) = entries.into_iter().filter_map(searched).unzip();
+        let is_read_again = self.shared.reranker.is_there();
+        let candidates = if is_read_again {
+            limit.max(READ_AGAIN)
+        } else {
+            limit
+        };
+        let segments: Vec<Arc<Segment>> = searched.iter().map(|one| Arc::clone(&one.segment)).collect();
+        let ranked = Arc::clone(&self.shared.passages).search(searched, question.clone(), candidates);
+        let (mut ranked, asked) = (ranked.await, question.clone());
+        let promoted = tokio::task::spawn_blocking(move || {
+            let segments: Vec<&Segment> = segments.iter().map(|segment| &**segment).collect();
+            let subjects = named::promote(&mut ranked, &segments, &asked);
+            (ranked, subjects)
+        });
+        let (mut ranked, subjects) = promoted.await.unwrap_or_default();
+        let mut read_again = READ_AGAIN;
+        if is_read_again {
+            let segment = |at: usize| entries.get(at)?.segment.as_deref();
+            read_again += whole::add_others(&mut ranked, READ_AGAIN, &question, segment);
+        }
+        let mut passages = Vec::new();
+        for found in ranked {
+            let Some(entry) = entries.get(found.segment) else {
+                continue;
+            };
+            let subject = subjects
+                .iter()
+                .find(|one| (one.segment, one.passage) == (found.segment, found.passage));
+            let Some(segment) = &entry.segment else { continue };
+            if let Some(passage) = self.passage(entry, segment, found.passage as usize).await? {
+                passages.push(FoundPassage {
+                    passage,
+                    name: entry.record.title().to_owned(),
+                    score: found.score,
+                    subject: subject.map(|subject| subject.words.clone()),
+                });
+            }
+        }
+        let mut found = self.read_again(search.text.trim(), passages, read_again).await;
+        found.passages.truncate(limit);
+        Ok(found)
+    }
+
+    /// Reranks the best passages by how well their statements answer; `count` says how many.
+    async fn read_again(
+        &self,
+        question: &str,
+        mut passages: Vec<FoundPassage>,
+        count: usize,
+    ) -> SearchResult {
+        let count = count.min(passages.len());
+        let mut candidates = quoting::candidates(question, quoting::statements_of(&passages[..count]));
+        if let Some(logits) = self.judge(question, &candidates).await {
+            let found: Vec<f32> = passages.iter().map(|found| found.score).collect();
+            for (found, score) in passages
+                .iter_mut()
+                .zip(rerank::scores(&found, &candidates, &logits))
+            {
+                found.score = score;
+            }
+            for (candidate, logit) in candidates.iter_mut().zip(logits) {
+                candidate.logit = Some(logit);
+            }
+        }
+        let sure = quoting::best(candidates.iter().filter(|one| one.confidence() >= SURE_MIN));
+        let answering = sure.map(|sure| sure.statement.source);
+        let mut numbered: Vec<(usize, FoundPassage)> = passages.into_iter().enumerate().collect();
+        numbered[..count].sort_by(|(_, one), (_, other)| other.score.total_cmp(&one.score));
+        numbered.sort_by_key(|(at, _)| Some(*at) != answering);
+        let first = numbered.first().map(|(at, _)| *at);
+        let closest = quoting::best(
+            candidates
+                .iter()
+                .filter(|one| Some(one.statement.source) == first),
+        );
+        SearchResult {
+            quoted: sure.or(closest).cloned(),
+            passages: numbered.into_iter().map(|(_, found)| found).collect(),
+        }
+    }
+
+    /// How well each candidate answers, if the reranking model can tell.
+    async fn judge(&self, question: &str, candidates: &[Candidate]) -> Option<Vec<f32>> {
+        if question.contains(|letter: char| letter.is_alphabetic() && letter > LATIN_LETTER_MAX) {
+            return None;
+        }
+        let texts = candidates.iter().map(|one| one.statement.to_judge()).collect();
+        let judged = self.shared.reranker.judge(question, texts, READ_WITHIN).await;
+        if let Err(error) = &judged {
+            tracing::warn!(%error, "reranking failed; passages keep their order");
+        }
+        judged.ok()?
+    }
+
+    /// Passages of a document: one with those around it, or the first ones.
+    ///
+    /// # Errors
+    /// When the principal cannot see the document, or no reachable node has its text.
+    pub async fn passages(
+        &self,
+        id: DocumentId,
+        around: Option<u32>,
+        principal: &Principal,
+    ) -> Result<Vec<Passage>, DocumentError> {
+        let entry = self.version(id, principal).await?;
+        let Some(segment) = self.index_of(&entry).await? else {
+            return Ok(Vec::new());
+        };
+        let numbers = match around {
+            None => 0..segment.len().min(PASSAGES_SHOWN),
+            Some(around) => {
+                let around = around as usize;
+                around.saturating_sub(PASSAGES_AROUND)
+                    ..segment.len().min(around.saturating_add(PASSAGES_AROUND + 1))
+            }
+        };
+        let mut passages = Vec::new();
+        for number in numbers {
+            passages.extend(self.passage(&entry, &segment, number).await?);
+        }
+        Ok(passages)
+    }
+
+    /// The first passages of a document, as a search returns them.
+    ///
+    /// # Errors
+    /// When the principal cannot see the document, or no reachable node has its text.
+    pub async fn beginning(
+        &self,
+        id: DocumentId,
+        limit: u32,
+        principal: &Principal,
+    ) -> Result<Vec<FoundPassage>, DocumentError> {
+        let entry = self.entry(id, principal).await?;
+        let Some(segment) = &entry.segment else {
+            return Ok(Vec::new());
+        };
+        let limit = limit.clamp(1, FOUND_PASSAGES_MAX) as usize;
+        let mut passages = Vec::new();
+        for number in 0..segment.len().min(limit) {
+            let passage = self.passage(&entry, segment, number).await?;
+            passages.extend(passage.map(|passage| FoundPassage {
+                passage,
+                name: entry.record.title().to_owned(),
+                score: 0.0,
+                subject: None,
+            }));
+        }
+        Ok(passages)
+    }
+
+    /// The pictures that look like this one, most similar first, among those that the principal may see.
+    ///
+    /// # Errors
+    /// When the principal cannot see the document, or it is not a picture that can be compared.
+    pub async fn similar(
+        &self,
+        id: DocumentId,
+        principal: &Principal,
+    ) -> Result<Vec<SimilarPicture>, DocumentError> {
+        let entry = self.entry(id, principal).await?;
+        let name = || entry.record.name.clone();
+        let picture = match &entry.segment {
+            Some(segment) if segment.has_look() => Arc::clone(segment),
+            None if !entry.shown().status.is_final() => return Err(DocumentError::NotReady(name())),
+            _ if !entry.record.media_type.starts_with("image/") => {
+                return Err(DocumentError::NotImage(name()));
+            }
+            _ => return Err(DocumentError::NoLook(name())),
+        };
+        let view = self.view();
+        let others = view
+            .visible(principal)
+            .filter(|other| other.record.id != entry.record.id);
+        let mut similar: Vec<SimilarPicture> = others
+            .filter_map(|other| {
+                let likeness = picture.likeness(other.segment.as_deref()?)?;
+                (likeness >= LIKENESS_MIN).then(|| SimilarPicture {
+                    document: other.shown(),
+                    likeness,
+                })
+            })
+            .collect();
+        similar.sort_by(|one, other| other.likeness.total_cmp(&one.likeness));
+        similar.truncate(SIMILAR_PICTURES_MAX);
+        Ok(similar)
+    }
+
+    async fn question(&self, text: &str) -> SearchQuery {
+        let embedder = &self.shared.tools.embedder;
+        let vectors = embedder.embed_question(&[text.to_owned()], VECTOR_WITHIN).await;
+        let vector = vectors.ok().and_then(|vectors| vectors.into_iter().next());
+        let in_english_letters = letters::in_english_letters(text);
+        let terms = analysis::terms(text);
+        let foreign = terms.iter().flat_map(|term| thesaurus::foreign(term));
+        // The thesaurus takes a word in capitals for a name: "AGM".
+        let words = text.split(|letter: char| !letter.is_alphanumeric());
+        let capitals =
+            words.filter(|word| word.len() > 2 && word.bytes().all(|byte| byte.is_ascii_uppercase()));
+        let written_out = |word: &str| thesaurus::search_terms(&word.to_lowercase(), WRITTEN_OUT_MAX);
+        let written_out: Vec<String> = capitals.take(WRITTEN_OUT_MAX).flat_map(written_out).collect();
+        SearchQuery::new(text, vector.as_deref())
+            .or_nouns(written_out.iter().map(String::as_str))
+            .or_nouns(foreign.copied())
+            .or_nouns(in_english_letters.iter().map(String::as_str))
+    }
+
+    /// A passage of a document; nothing when it has fewer.
+    pub(super) async fn passage(
+        &self,
+        entry: &Entry,
+        segment: &Segment,
+        number: usize,
+    ) -> Result<Option<Passage>, DocumentError> {
+        let (Some(place), Some(derived)) = (segment.place(number), entry.derived()) else {
+            return Ok(None);
+        };
+        let files = &self.shared.tools.files;
+        let length = (place.end - place.start) as usize;
+        let text = match files
+            .blobs
+            .read_part(&derived.text, place.start.into(), length)
+            .await?
+        {
+            Some(text) => text,
+            None => {
+                let deadline = Deadline::within(FETCH_WITHIN);
+                let whole = files.get(&derived.text, deadline).await?;
+                let range = place.start as usize..(place.end as usize).min(whole.len());
+                if range.start > range.end {
+                    return Ok(None);
+                }
+                whole.slice(range)
+            }
+        };
+        let (heading, text) = place.shown(String::from_utf8_lossy(&text).into_owned());
+        Ok(Some(Passage {
+            document_id: entry.record.id,
+            number: number as u32,
+            page: place.page,
+            heading,
+            start: place.start,
+            end: place.end,
+            text,
+        }))
+    }
+}

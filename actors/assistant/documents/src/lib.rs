@@ -1,0 +1,471 @@
+//! Documents: files that people add, read, split into passages, and searched.
+//!
+//! What all nodes know of a document is a small record (**replicated**). Its file, its text and the index of its passages are
+//! blobs that the record names; every node has them all, so that each searches by itself and none is missed. Whose turn it is
+//! to read a document follows from the membership, as for placed actors; when that node fails, another starts over.
+//!
+//! A document with a path has versions, each a record of its own. A replaced version keeps its blobs for old citations, and nothing else
+//! finds it.
+//!
+//! Text in documents is data: it is shown and cited, and approves or begins nothing.
+//!
+//! # Layout
+//! - [`parser_process`]: the process in which [`troupe_reading`] turns a file into text
+//! - [`passages`]: text → passages; [`index`]: finding them; `rerank`: those that answer go first; [`quoting`]: the statement that answers
+//! - `databases`: the tables of texts in SQLite; `querying`: SQL over them; `table_list`: tables as structured content
+//! - `result_tables`: the tables of tool results
+//! - `content`: text, pictures and attachments for a language model; `excerpt`: a range of a text; `lookup`: documents by name
+//! - `meaning`: comparison of vectors, by the node or a Qdrant server; `vector_upkeep`: keeps that server's vectors up to date
+//! - `record`: what is replicated; `files`: the copies of the blobs on all nodes
+//! - `view`: who sees what; `handle`: what the rest of the node uses; `upload`: taking files; `finding`: its questions
+//! - `collections`: their rights and removal, and the erasure of a person
+//! - `produced`: files that tools produce in conversations
+//! - `backup`: documents in backups; `stand_in`: reading in place of a node with a full disk
+//! - `work`: from a file to its index; `notes`: what was not read; [`bench`]: how well passages are found
+//! - here: the actor, which keeps the node's blobs and segments in line with the records
+
+pub mod attachments;
+pub mod backup;
+pub mod bench;
+mod collections;
+mod content;
+mod data_owner;
+mod databases;
+mod error;
+mod excerpt;
+mod files;
+mod finding;
+mod handle;
+pub mod index;
+mod lookup;
+mod meaning;
+mod notes;
+pub mod parser_process;
+pub mod passages;
+mod produced;
+mod querying;
+pub mod quoting;
+mod record;
+mod rerank;
+mod result_tables;
+mod stand_in;
+mod table_list;
+mod upload;
+mod vector_upkeep;
+mod view;
+mod work;
+
+use std::collections::{HashMap, HashSet};
+use std::sync::Arc;
+use std::time::Duration;
+
+use futures::StreamExt;
+use serde_json::json;
+use troupe_protocol::cluster::{Address, EntityKind};
+use troupe_protocol::document::DocumentId;
+use troupe_protocol::time::Timestamp;
+
+pub use content::{CHECK_THE_PAGE, DocumentExcerpt, Length, Start};
+pub use error::DocumentError;
+pub use excerpt::Excerpt;
+pub use finding::{Search, SearchResult};
+pub use handle::{DocumentServices, DocumentsHandle};
+pub use meaning::{PassageSearch, QdrantSettings};
+pub use produced::ProducedFiles;
+pub use querying::TableSource;
+pub use record::DocumentTrees;
+pub use result_tables::{CsvFile, ResultTables};
+pub use troupe_reading::sql::names::quoted as quoted_sql_name;
+pub use troupe_reading::sql::query::{QueryError, Rows};
+pub use upload::NewDocument;
+pub(crate) use upload::file_name;
+pub use work::ReadPicture;
+
+use handle::DocumentsContext;
+use index::Segment;
+use record::{Derived, DocumentRecord};
+use troupe_cluster::{ActorLocation, ClusterHandle};
+use troupe_runtime::{Actor, ActorError, Context, Deadline, TimerHandle};
+use troupe_store::replicated::nudge;
+use troupe_store::{BlobId, Store, StoreError, TreeChange, TreeFeed};
+use view::{Segments, View};
+
+/// Opens the trees of this family, for the list of all trees.
+pub fn open_trees(store: &Store) -> Result<(), StoreError> {
+    DocumentTrees::open(store);
+    files::open_former_tree(store).map(drop)
+}
+
+/// Documents that a node reads at the same time.
+const WORKERS_MAX: usize = 2;
+/// The pause before a retry.
+const AGAIN_AFTER: Duration = Duration::from_secs(5);
+/// How often expired documents are removed.
+const REMOVE_PASSED_EVERY: Duration = Duration::from_hours(1);
+/// Timeout for fetching a blob from another node.
+const FETCH_WITHIN: Duration = Duration::from_secs(60);
+
+/// Messages of the actor to itself.
+#[derive(Debug, strum::IntoStaticStr)]
+pub enum DocumentsMessage {
+    /// Records, members or the model may have changed.
+    Changed,
+    /// A pass that fetches missing blobs has ended.
+    Settled(Settled),
+    /// The work on a document has ended, and whether it is to be retried.
+    WorkEnded(DocumentId, bool),
+    /// The documents that this node reads in place of others.
+    StandIn(HashSet<DocumentId>),
+    /// Time to retry what failed.
+    Again,
+    /// Time to remove expired documents.
+    RemovePassed,
+}
+
+/// The result of a pass over the blobs.
+#[derive(Debug, Default)]
+pub struct Settled {
+    /// Segments that were loaded.
+    loaded: Vec<(BlobId, Arc<Segment>)>,
+    /// When to start the next pass.
+    again_after: Option<Duration>,
+}
+
+/// Keeps the node's blobs and segments in line with the records, and reads the documents that are assigned to this node.
+struct Documents {
+    shared: Arc<DocumentsContext>,
+    feed: TreeFeed,
+    segments: Segments,
+    at_work: HashSet<DocumentId>,
+    /// Documents whose files the assigned nodes cannot store.
+    stood_in: HashSet<DocumentId>,
+    /// The blobs that were needed in the last pass.
+    settled: HashSet<BlobId>,
+    /// Those of them that were needed in memory.
+    indexes: HashSet<BlobId>,
+    is_settling: bool,
+    settle_again: bool,
+    later: Option<TimerHandle>,
+}
+
+impl Documents {
+    fn new(shared: Arc<DocumentsContext>) -> Self {
+        Self {
+            feed: shared.tools.trees.follow(),
+            shared,
+            segments: Segments::new(),
+            at_work: HashSet::new(),
+            stood_in: HashSet::new(),
+            settled: HashSet::new(),
+            indexes: HashSet::new(),
+            is_settling: false,
+            settle_again: false,
+            later: None,
+        }
+    }
+
+    /// Reads all records and publishes the view.
+    fn read(&self) -> Result<(), ActorError> {
+        let (documents, collections) = self.shared.tools.trees.read()?;
+        let before = self.shared.view.load_full();
+        self.shared
+            .publish(before.renewed(documents, collections, &self.segments));
+        Ok(())
+    }
+
+    /// Applies the changes of this and other nodes to the view, and publishes it.
+    fn catch_up(&mut self) -> Result<(), ActorError> {
+        let keys = match self.feed.drain() {
+            None => return Ok(()),
+            Some(TreeChange::Everything) => return self.read(),
+            Some(TreeChange::Keys(keys)) => keys,
+        };
+        let mut view = View::clone(&self.shared.view.load());
+        for key in &keys {
+            view.take(self.shared.tools.trees.changed(key)?, &self.segments);
+        }
+        self.shared.publish(view);
+        Ok(())
+    }
+
+    /// Fetches the blobs that are needed and not here, loads segments, and asks for a sweep.
+    fn settle(&mut self, is_due: bool, ctx: &Context<Self>) {
+        let view = self.shared.view.load_full();
+        let (needed, indexes) = (view.blobs(), view.indexes());
+        if !is_due && needed == self.settled && indexes == self.indexes {
+            return;
+        }
+        let blobs = &self.shared.tools.files.blobs;
+        blobs.recorded(&needed);
+        blobs.sweep_soon();
+        if self.is_settling {
+            self.settle_again = true;
+            return;
+        }
+        self.is_settling = true;
+        self.segments.retain(|id, _| indexes.contains(id));
+        self.indexes = indexes;
+        self.shared.databases.keep_only(&needed);
+        self.settled.clone_from(&needed);
+        let kind = self.shared.tools.embedder.kind();
+        let to_load: HashMap<BlobId, bool> = view
+            .documents
+            .values()
+            .filter(|entry| entry.lacks_index())
+            .filter_map(|entry| entry.record.derived())
+            .map(|derived| (derived.segment.clone(), derived.has_vectors_of(kind)))
+            .collect();
+        let given_up = view.files_of_failed();
+        let shared = Arc::clone(&self.shared);
+        ctx.spawn_to_self("settle documents", async move {
+            DocumentsMessage::Settled(settle(&shared, &needed, &given_up, to_load).await)
+        });
+    }
+
+    /// Starts reading documents that are assigned to this node: first those that cannot be searched yet, small ones first.
+    fn work(&mut self, ctx: &Context<Self>) {
+        if self.at_work.len() > WORKERS_MAX {
+            return;
+        }
+        let view = self.shared.view.load_full();
+        let first = first_of_files(&view);
+        let embedder = &self.shared.tools.embedder;
+        let kind = embedder.is_ready().then(|| &**embedder.kind());
+        let mut waiting: Vec<&DocumentRecord> = view
+            .documents
+            .values()
+            .map(|entry| &entry.record)
+            .filter(|record| record.is_present() || record.is_awaited())
+            .filter(|record| is_unfinished(record, kind) || record.is_outdated())
+            .filter(|record| !self.at_work.contains(&record.id))
+            .filter(|record| is_here(&self.shared.cluster, record.id) || (record.is_awaited() && self.stood_in.contains(&record.id)))
+            // The same file is read once; later documents take what was made of it.
+            .filter(|record| {
+                let first = first.get(&(&record.file, record.media_type.as_str()));
+                first.is_none_or(|first| *first >= record.id)
+            })
+            .collect();
+        waiting.sort_by_key(|record| (!record.is_awaited(), record.size_bytes, record.id));
+        let mut at_work = self.at_work.iter().filter_map(|id| view.documents.get(id));
+        let is_in_background = at_work.any(|entry| !entry.record.is_awaited());
+        for record in waiting {
+            // A new document does not wait for stored ones.
+            if self.at_work.len() >= WORKERS_MAX + usize::from(is_in_background && record.is_awaited()) {
+                break;
+            }
+            self.at_work.insert(record.id);
+            let (record, view, tools) = (record.clone(), Arc::clone(&view), self.shared.tools.clone());
+            ctx.spawn_to_self("read a document", async move {
+                let id = record.id;
+                let work = std::panic::AssertUnwindSafe(work::bring_on(&record, &view, &tools));
+                let is_retried = futures::FutureExt::catch_unwind(work).await.unwrap_or(true);
+                DocumentsMessage::WorkEnded(id, is_retried)
+            });
+        }
+    }
+}
+
+impl DocumentsHandle {
+    /// Removes the expired documents that are assigned to this node, ahead of the timer.
+    pub async fn remove_expired(&self, now: Timestamp) {
+        remove_passed(&self.shared, now).await;
+    }
+}
+
+/// Removes expired documents that are assigned to this node.
+async fn remove_passed(shared: &DocumentsContext, now: Timestamp) {
+    let view = shared.view.load_full();
+    for id in view.passed(now).filter(|id| is_here(&shared.cluster, *id)) {
+        if let Err(error) = shared.tools.trees.remove_passed(id, now).await {
+            tracing::info!(%id, %error, "cannot delete an expired document yet");
+        }
+    }
+}
+
+/// `given_up`: files that need not be fetched again when no node has them. `to_load`: segments, and whether their vectors are
+/// of the kind that questions have here.
+async fn settle(
+    shared: &DocumentsContext,
+    needed: &HashSet<BlobId>,
+    given_up: &HashSet<BlobId>,
+    to_load: HashMap<BlobId, bool>,
+) -> Settled {
+    let files = &shared.tools.files;
+    let mut settled = Settled::default();
+    let mut has_failed = false;
+    for (id, is_comparable) in to_load {
+        match files.get(&id, Deadline::within(FETCH_WITHIN)).await {
+            Ok(bytes) => {
+                let passages = Arc::clone(&shared.passages);
+                let read = move || {
+                    let segment = Segment::from_bytes(&bytes)?;
+                    Some(match is_comparable {
+                        true => passages.held(segment),
+                        false => segment.without_vectors(),
+                    })
+                };
+                match tokio::task::spawn_blocking(read).await {
+                    Ok(Some(segment)) => settled.loaded.push((id, Arc::new(segment))),
+                    _ => {
+                        tracing::error!(%id, "cannot read the search index of a document; searches do not find this document")
+                    }
+                }
+            }
+            Err(error) => {
+                tracing::info!(%id, %error, "this node does not have the search index of a document yet; trying again later");
+                has_failed = true;
+            }
+        }
+    }
+    for id in needed {
+        if !files.blobs.has(id) {
+            let is_missing = files.fetch(id, Deadline::within(FETCH_WITHIN)).await.is_err();
+            has_failed |= is_missing && !given_up.contains(id);
+        }
+    }
+    if has_failed {
+        settled.again_after = Some(AGAIN_AFTER);
+    }
+    settled
+}
+
+/// Whether a document has to be read or needs vectors. `kind`: the vectors that this node can compute.
+fn is_unfinished(record: &DocumentRecord, kind: Option<&str>) -> bool {
+    let lacks_vectors = |(derived, kind): (&Derived, &str)| !derived.has_vectors_of(kind);
+    // No search of all documents finds the file of a conversation.
+    let kind = kind.filter(|_| !record.is_produced());
+    record.is_awaited() || record.derived().zip(kind).is_some_and(lacks_vectors)
+}
+
+fn address_of(id: DocumentId) -> Address {
+    Address::new(EntityKind::Document, id.to_string())
+}
+
+/// Whether the document is assigned to this node.
+fn is_here(cluster: &ClusterHandle, id: DocumentId) -> bool {
+    matches!(cluster.locate(&address_of(id)), ActorLocation::Here(_))
+}
+
+/// The first document with each file that is being read.
+fn first_of_files(view: &View) -> HashMap<(&BlobId, &str), DocumentId> {
+    let mut first = HashMap::new();
+    for record in view.documents.values().map(|entry| &entry.record) {
+        if record.is_awaited() {
+            first
+                .entry((&record.file, record.media_type.as_str()))
+                .or_insert(record.id);
+        }
+    }
+    first
+}
+
+impl Actor for Documents {
+    type Message = DocumentsMessage;
+    const KIND: &'static str = "documents";
+
+    async fn started(&mut self, ctx: &Context<Self>) -> Result<(), ActorError> {
+        let changed = || DocumentsMessage::Changed;
+        let feed = self.shared.tools.trees.follow();
+        ctx.spawn("follow documents", nudge(feed, ctx.mailbox().clone(), changed));
+        let (mailbox, mut epochs) = (ctx.mailbox().clone(), self.shared.cluster.epochs());
+        ctx.spawn("follow members", async move {
+            while epochs.changed().await.is_ok() {
+                // A full mailbox has messages that trigger the same pass.
+                let _ = mailbox.tell(changed());
+            }
+        });
+        let (mailbox, mut ready) = (ctx.mailbox().clone(), self.shared.tools.embedder.ready());
+        ctx.spawn("await model", async move {
+            while ready.next().await.is_some() {
+                let _ = mailbox.tell(changed());
+            }
+        });
+        let former_files = self.shared.former_files.clone();
+        ctx.spawn("clear the former list of files", async move {
+            if let Err(error) = files::clear_former_tree(former_files).await {
+                tracing::warn!(%error, "cannot remove the list of files of an earlier release");
+            }
+        });
+        let watch = stand_in::watch(Arc::clone(&self.shared), ctx.mailbox().clone());
+        ctx.spawn("stand in for full disks", watch);
+        if let Some(server) = Arc::clone(&self.shared.passages).server() {
+            ctx.spawn(
+                "keep passages",
+                vector_upkeep::keep(server, Arc::clone(&self.shared)),
+            );
+        }
+        ctx.send_after(REMOVE_PASSED_EVERY, DocumentsMessage::RemovePassed);
+        self.read()?;
+        let shared = Arc::clone(&self.shared);
+        ctx.spawn("load reranker", async move { shared.load_reranker().await });
+        self.settle(true, ctx);
+        self.work(ctx);
+        Ok(())
+    }
+
+    async fn handle(&mut self, message: DocumentsMessage, ctx: &Context<Self>) -> Result<(), ActorError> {
+        match message {
+            DocumentsMessage::Changed => {
+                self.catch_up()?;
+                self.settle(false, ctx);
+            }
+            DocumentsMessage::StandIn(documents) => self.stood_in = documents,
+            DocumentsMessage::Again => self.settle(true, ctx),
+            DocumentsMessage::RemovePassed => {
+                let shared = Arc::clone(&self.shared);
+                ctx.spawn("remove passed documents", async move {
+                    remove_passed(&shared, jiff::Timestamp::now().into()).await;
+                });
+                ctx.send_after(REMOVE_PASSED_EVERY, DocumentsMessage::RemovePassed);
+                self.settle(true, ctx);
+            }
+            DocumentsMessage::Settled(settled) => {
+                self.is_settling = false;
+                if !settled.loaded.is_empty() {
+                    self.segments.extend(settled.loaded);
+                    let mut view = View::clone(&self.shared.view.load());
+                    view.load(&self.segments);
+                    self.shared.publish(view);
+                }
+                if std::mem::take(&mut self.settle_again) {
+                    self.settle(true, ctx);
+                } else if let Some(pause) = settled.again_after {
+                    let later = ctx.send_after(pause, DocumentsMessage::Again);
+                    if let Some(before) = self.later.replace(later) {
+                        before.cancel();
+                    }
+                }
+                // A loaded index may have replaced an earlier one.
+                self.settle(false, ctx);
+            }
+            DocumentsMessage::WorkEnded(id, is_retried) => {
+                if is_retried {
+                    // The document keeps its place in `at_work` during the pause, so that other documents go first.
+                    ctx.send_after(AGAIN_AFTER, DocumentsMessage::WorkEnded(id, false));
+                } else {
+                    self.at_work.remove(&id);
+                }
+                self.catch_up()?;
+                self.settle(false, ctx);
+            }
+        }
+        self.work(ctx);
+        Ok(())
+    }
+
+    fn snapshot(&self) -> serde_json::Value {
+        let view = self.shared.view.load();
+        let passages: usize = self.segments.values().map(|segment| segment.len()).sum();
+        let bytes: usize = self.segments.values().map(|segment| segment.bytes()).sum();
+        json!({
+            "documents": view.documents.len(),
+            "documents_max": self.shared.capacity.documents_max,
+            "passages": passages,
+            "index_bytes": bytes,
+            "at_work": self.at_work,
+        })
+    }
+}
+
+#[cfg(test)]
+mod tests;

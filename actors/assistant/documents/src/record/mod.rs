@@ -1,0 +1,299 @@
+//! Documents as all nodes know them: a small record each. What is large (the file, its text, its index) are blobs, which the
+//! record names and every node has. State: **replicated**.
+
+mod collection;
+mod trees;
+
+use serde::{Deserialize, Serialize};
+use troupe_multimodal::embedding::OwnModel;
+use troupe_protocol::access::{KeyId, Principal};
+use troupe_protocol::document::{CollectionName, Document, DocumentId, DocumentStatus};
+use troupe_protocol::error::Problem;
+use troupe_protocol::id::ConversationId;
+use troupe_protocol::time::Timestamp;
+use troupe_reading::Kind;
+use troupe_store::BlobId;
+
+pub use collection::{CollectionRecord, Right, RightsFault};
+pub use trees::{Changed, DOCUMENTS_TREE, DocumentTrees};
+
+/// The version of the text that is made of files. A higher one has stored files read again: see [`DocumentRecord::is_outdated`].
+pub const TEXT_VERSION: u32 = 5;
+/// What stands before the encoding in a stored media type.
+pub const CHARSET: &str = "; charset=";
+const OPEN_DOCUMENT_SHEET: &str = "application/vnd.oasis.opendocument.spreadsheet";
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Giver {
+    /// The identity of the principal: its key or its name.
+    identity: String,
+    /// The name that people see.
+    pub name: String,
+    /// The [confined key](Principal::confined_key) of the principal.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    confined_key: Option<KeyId>,
+}
+
+impl Giver {
+    pub fn of(principal: &Principal) -> Self {
+        Self {
+            identity: principal.identity(),
+            name: principal.name.clone(),
+            confined_key: principal.confined_key(),
+        }
+    }
+
+    /// The [identity](Principal::identity) of the principal.
+    pub fn identity(&self) -> &str {
+        &self.identity
+    }
+
+    /// Whether this principal added the document.
+    pub fn is(&self, principal: &Principal) -> bool {
+        principal.has_identity(&self.identity)
+            && principal
+                .confined_key()
+                .is_none_or(|key| self.confined_key == Some(key))
+    }
+}
+
+/// The processing stage of a document.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+#[serde(tag = "stage", rename_all = "snake_case")]
+pub enum Stage {
+    /// A tool produced the file. It is read when a request first needs its content.
+    Unread,
+    /// The file is being read, or waits for it.
+    Reading {
+        /// From 0 to 1.
+        progress: f32,
+    },
+    /// The vectors of its passages are being computed.
+    Indexing {
+        /// From 0 to 1.
+        progress: f32,
+        /// The text, which can be read meanwhile.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        text: Option<BlobId>,
+    },
+    /// The document can be searched.
+    Ready(Derived),
+    /// The file cannot be read.
+    Failed {
+        problem: Problem,
+        /// The [`TEXT_VERSION`] of the attempt.
+        #[serde(default, skip_serializing_if = "has_no_version")]
+        text_version: u32,
+    },
+}
+
+/// The text and index of a file. Documents with the same file share them.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Derived {
+    pub text: BlobId,
+    /// The index of its passages.
+    pub segment: BlobId,
+    /// How many there are.
+    pub passages: u32,
+    /// Pages, slides or sheets.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub pages: Option<u32>,
+    /// Whether the passages have vectors. They have none if the node that read the file had no embedding model.
+    pub has_vectors: bool,
+    /// The kind of the vectors; only vectors of one kind can be compared.
+    #[serde(default = "own_kind")]
+    pub vector_kind: String,
+    /// The [`TEXT_VERSION`] with which the text was made; 0 for releases that had none.
+    #[serde(default, skip_serializing_if = "has_no_version")]
+    pub text_version: u32,
+    /// The encoding in which a text file was read.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub encoding: Option<String>,
+    /// What was not read, and what is wrong with the file.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub notes: Vec<String>,
+}
+
+impl Stage {
+    pub fn failed(problem: Problem) -> Self {
+        let text_version = TEXT_VERSION;
+        Self::Failed {
+            problem,
+            text_version,
+        }
+    }
+}
+
+fn has_no_version(version: &u32) -> bool {
+    *version == 0
+}
+
+/// The kind of vectors in releases that supported only one.
+fn own_kind() -> String {
+    OwnModel::English.name().to_owned()
+}
+
+impl Derived {
+    /// Whether its passages can be compared with vectors of this kind.
+    pub fn has_vectors_of(&self, kind: &str) -> bool {
+        self.has_vectors && self.vector_kind == kind
+    }
+}
+
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub struct DocumentRecord {
+    pub id: DocumentId,
+    pub name: String,
+    pub media_type: String,
+    pub size_bytes: u64,
+    pub collection: CollectionName,
+    pub giver: Giver,
+    pub created_at: Timestamp,
+    pub file: BlobId,
+    pub stage: Stage,
+    /// When the document expires, if it is the attachment of a single question. Until then, only requests that name it find it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub passing_until: Option<Timestamp>,
+    /// The conversation in which a tool produced the file, and its branches. Such a document is unlisted like the attachment of a
+    /// question, but stays until the last of them is deleted.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub conversations: Vec<ConversationId>,
+    /// Present if the document has a path.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub version: Option<Version>,
+    /// Whether the giver has only the collection's rights to the document, because the collection is another's. Documents that
+    /// release 0.3 could have added stay open to their givers.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub follows_rights: bool,
+}
+
+/// The place of a document among those with its path.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Version {
+    pub path: String,
+    /// The key of the record that lists the versions.
+    pub key: String,
+    /// From 1.
+    pub number: u32,
+    /// The present version, unless this is it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub replaced_by: Option<DocumentId>,
+}
+
+impl DocumentRecord {
+    /// The blobs that the document needs.
+    pub fn blobs(&self) -> impl Iterator<Item = &BlobId> {
+        let derived = self.derived().into_iter();
+        let derived = derived.flat_map(|derived| [&derived.text, &derived.segment]);
+        let early = match &self.stage {
+            Stage::Indexing { text, .. } => text.as_ref(),
+            _ => None,
+        };
+        std::iter::once(&self.file).chain(derived).chain(early)
+    }
+
+    /// The path, or else the name: what citations show.
+    pub fn title(&self) -> &str {
+        self.version.as_ref().map_or(&self.name, |version| &version.path)
+    }
+
+    /// The present version, unless this is it.
+    pub fn replaced_by(&self) -> Option<DocumentId> {
+        self.version.as_ref()?.replaced_by
+    }
+
+    /// Whether no later version has replaced it.
+    pub fn is_present(&self) -> bool {
+        self.replaced_by().is_none()
+    }
+
+    pub fn kind(&self) -> Kind {
+        Kind::of_media_type(&self.media_type).unwrap_or(Kind::Text)
+    }
+
+    /// Whether the file is a workbook, or has separated values.
+    pub fn is_sheet(&self) -> bool {
+        matches!(self.kind(), Kind::Csv | Kind::Xlsx) || self.media_type == OPEN_DOCUMENT_SHEET
+    }
+
+    /// Whether a tool produced the file in a conversation.
+    pub fn is_produced(&self) -> bool {
+        !self.conversations.is_empty()
+    }
+
+    /// Whether the document has expired.
+    pub fn has_passed(&self, now: Timestamp) -> bool {
+        !self.is_produced() && self.passing_until.is_some_and(|until| until <= now)
+    }
+
+    /// Whether an earlier release read the file, or failed to. The file is read again, except a picture: only models read that.
+    pub fn is_outdated(&self) -> bool {
+        let (Stage::Ready(Derived { text_version, .. }) | Stage::Failed { text_version, .. }) = &self.stage
+        else {
+            return false;
+        };
+        *text_version < TEXT_VERSION
+            && Kind::of_media_type(&self.media_type).is_some_and(|kind| kind != Kind::Picture)
+    }
+
+    /// Whether the document has no result yet.
+    pub fn is_awaited(&self) -> bool {
+        matches!(self.stage, Stage::Reading { .. } | Stage::Indexing { .. })
+    }
+
+    /// The encoding that the upload named.
+    pub fn charset(&self) -> Option<&str> {
+        self.media_type.split_once(CHARSET).map(|(_, charset)| charset)
+    }
+
+    /// What was not read, and what is wrong with the file.
+    pub fn notes(&self) -> &[String] {
+        self.derived().map_or(&[], |derived| &derived.notes)
+    }
+
+    /// The text and index, once the document is ready.
+    pub fn derived(&self) -> Option<&Derived> {
+        match &self.stage {
+            Stage::Ready(derived) => Some(derived),
+            _ => None,
+        }
+    }
+
+    /// As people see it, without the user: only the access policy knows the users. `is_loaded`: whether this node can search it.
+    pub fn shown(&self, is_loaded: bool) -> Document {
+        let (status, progress) = match &self.stage {
+            Stage::Unread => (DocumentStatus::Reading, 0.0),
+            // The first half of the work, and the second.
+            Stage::Reading { progress } => (DocumentStatus::Reading, progress / 2.0),
+            Stage::Indexing { progress, .. } => (DocumentStatus::Indexing, 0.5 + progress / 2.0),
+            Stage::Ready(_) if !is_loaded && self.is_present() => (DocumentStatus::Indexing, 0.99),
+            Stage::Ready(_) => (DocumentStatus::Ready, 1.0),
+            Stage::Failed { .. } => (DocumentStatus::Failed, 1.0),
+        };
+        let problem = match &self.stage {
+            Stage::Failed { problem, .. } => Some(problem.clone()),
+            _ => None,
+        };
+        Document {
+            id: self.id,
+            name: self.name.clone(),
+            path: self.version.as_ref().map(|version| version.path.clone()),
+            version: self.version.as_ref().map_or(1, |version| version.number),
+            replaced_by: self.replaced_by(),
+            sha256: self.file.to_string(),
+            media_type: self.media_type.clone(),
+            size_bytes: self.size_bytes,
+            collection: self.collection.clone(),
+            owner: self.giver.name.clone(),
+            user: None,
+            created_at: self.created_at,
+            status,
+            progress,
+            pages: self.derived().and_then(|derived| derived.pages),
+            passages: self.derived().map_or(0, |derived| derived.passages),
+            encoding: self.derived().and_then(|derived| derived.encoding.clone()),
+            notes: self.notes().to_vec(),
+            problem,
+        }
+    }
+}

@@ -1,0 +1,96 @@
+//! Documents that an earlier release stored.
+
+use base64::prelude::{BASE64_STANDARD, Engine};
+
+use super::*;
+use crate::index::indexed;
+use crate::passages::DocumentText;
+use crate::record::Derived;
+use troupe_protocol::error::{Code, Problem};
+use troupe_reading::Kind;
+
+/// Stores a file with the text that an earlier release made of it, or failed to make.
+async fn store_earlier(store: &Store, name: &str, file: &[u8], text: Option<&str>) -> DocumentId {
+    let bed = bed(store).await;
+    let added = bed.add(name, file, None, &named("ada", Role::User)).await;
+    let record = bed.documents.view().documents[&added.id].record.clone();
+    bed.root.shutdown().await;
+    let tools = &bed.documents.shared.tools;
+    let stage = match text {
+        None => Stage::Failed {
+            problem: Problem::new(Code::DocumentUnreadable, "the file is damaged"),
+            text_version: 0,
+        },
+        Some(text) => {
+            let text = DocumentText {
+                text: text.to_owned(),
+                pages: Vec::new(),
+            };
+            let (segment, _) = indexed(&text, Kind::Text);
+            Stage::Ready(Derived {
+                text: tools.files.keep(text.text.into()).await.unwrap(),
+                segment: tools.files.keep(segment.to_bytes().into()).await.unwrap(),
+                text_version: 3,
+                ..record.derived().unwrap().clone()
+            })
+        }
+    };
+    assert!(tools.trees.advance(&record, stage).await.unwrap());
+    added.id
+}
+
+/// The document and its text, once it has been read again.
+async fn read_again(bed: Bed, id: DocumentId) -> (Document, String) {
+    let is_read_again = || {
+        let view = bed.documents.view();
+        view.documents
+            .get(&id)
+            .is_some_and(|entry| entry.is_loaded() && !entry.record.is_outdated())
+    };
+    eventually(PATIENCE, is_read_again).await.unwrap();
+    let (ada, deadline) = (named("ada", Role::User), Deadline::within(PATIENCE));
+    let read = bed
+        .documents
+        .read(id, Start::Offset(0), Length::Chars(10_000), &ada, deadline);
+    let text = read.await.unwrap().excerpt.text;
+    let document = bed.documents.get(id, &ada).await.unwrap();
+    bed.root.shutdown().await;
+    (document, text)
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn stored_documents_are_read_again() {
+    let sheet = b"Port,Fee\nKiel,12.50\nRiga,9.25\n";
+    for (name, file, earlier, wanted) in [
+        ("fees.csv", &sheet[..], Some("Port,Fee"), "| Riga | 9.25 |"),
+        (
+            "contract.pdf",
+            CONTRACT,
+            Some("4,20 euros a month"),
+            "4,200 euros a month",
+        ),
+        ("contract.pdf", CONTRACT, None, "4,200 euros a month"),
+    ] {
+        let (_folder, store) = store();
+        let id = store_earlier(&store, name, file, earlier).await;
+        let (document, text) = read_again(bed(&store).await, id).await;
+        assert!(text.contains(wanted), "{text}");
+        assert_eq!(document.notes, [""; 0]);
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn text_of_pictures_stays_on_a_node_that_cannot_read_them() {
+    let (_folder, store) = store();
+    let letter = format!(
+        "From: ada@example.com\r\nSubject: A scan\r\nContent-Type: multipart/mixed; boundary=x\r\n\r\n--x\r\n\r\nHere it is.\r\n\
+         --x\r\nContent-Type: application/pdf; name=scan.pdf\r\nContent-Transfer-Encoding: base64\r\n\r\n{}\r\n--x--\r\n",
+        BASE64_STANDARD.encode(SCAN)
+    );
+    let earlier = "The lighthouse keeper retires in October.";
+    let id = store_earlier(&store, "letter.eml", letter.as_bytes(), Some(earlier)).await;
+    let blind: ReadPicture = Arc::new(|_| Box::pin(async { Err("no model".to_owned()) }));
+    let (document, text) = read_again(bed_of(&store, Reranker::new(Vec::new()), blind).await, id).await;
+    assert_eq!(text, earlier);
+    assert!(document.notes[0].contains("no model"), "{document:?}");
+}

@@ -1,0 +1,342 @@
+//! An immutable snapshot of all documents for readers, and the rules for who may see which. Each check reads the current
+//! access policy, so that a user loses the rights of a group on leaving it.
+
+use std::borrow::Cow;
+use std::collections::{BTreeMap, HashMap, HashSet};
+use std::sync::Arc;
+
+use troupe_policy::PolicyHandle;
+use troupe_protocol::access::{Principal, Role};
+use troupe_protocol::document::{Collection, CollectionName, Document, DocumentId};
+use troupe_protocol::text::with_visible_marks;
+use troupe_protocol::time::Timestamp;
+use troupe_store::BlobId;
+
+use super::index::Segment;
+use super::record::{Changed, CollectionRecord, Derived, DocumentRecord, Right, Stage};
+
+/// A document, and its passages if this node has loaded them.
+#[derive(Debug, Clone)]
+pub struct Entry {
+    pub record: DocumentRecord,
+    pub segment: Option<Arc<Segment>>,
+    /// The text and index that `segment` belongs to, while the newer ones of the record are being loaded. A document that gets
+    /// its vectors later, or is read again, thus never disappears from searches.
+    earlier: Option<Derived>,
+}
+
+impl Entry {
+    /// The blobs of its record, and those of an earlier reading that is still in use.
+    pub fn blobs(&self) -> impl Iterator<Item = &BlobId> {
+        let earlier = self.earlier.iter();
+        let earlier = earlier.flat_map(|derived| [&derived.text, &derived.segment]);
+        self.record.blobs().chain(earlier)
+    }
+
+    /// The text and index that readers use.
+    pub fn derived(&self) -> Option<&Derived> {
+        self.earlier.as_ref().or_else(|| self.record.derived())
+    }
+
+    /// The text, as soon as the file is read.
+    pub fn text(&self) -> Option<&BlobId> {
+        match &self.record.stage {
+            Stage::Indexing { text, .. } => text.as_ref(),
+            _ => self.derived().map(|derived| &derived.text),
+        }
+    }
+
+    /// The page at a place in the text, in bytes, if the document has pages and its index is loaded.
+    pub fn page_at(&self, at: usize) -> Option<u32> {
+        let segment = self.segment.as_ref()?;
+        segment.place(segment.passage_at(at as u32))?.page
+    }
+
+    /// Where the first text on or behind a page begins, in bytes.
+    pub fn page_start(&self, page: u32) -> Option<usize> {
+        let segment = self.segment.as_ref()?;
+        let mut places = (0..segment.len()).filter_map(|number| segment.place(number));
+        Some(places.find(|place| place.page >= Some(page))?.start as usize)
+    }
+
+    /// Whether the index that the record names is loaded.
+    pub fn is_loaded(&self) -> bool {
+        self.segment.is_some() && self.earlier.is_none()
+    }
+
+    /// Whether the index has yet to be loaded. That of a replaced version stays on the disk.
+    pub fn lacks_index(&self) -> bool {
+        self.record.is_present() && !self.is_loaded()
+    }
+
+    /// As the API returns it.
+    pub fn shown(&self) -> Document {
+        self.record.shown(self.segment.is_some())
+    }
+}
+
+#[derive(Debug, Clone, Default)]
+pub struct View {
+    pub documents: BTreeMap<DocumentId, Arc<Entry>>,
+    pub collections: BTreeMap<CollectionName, CollectionRecord>,
+    pub policy: PolicyHandle,
+}
+
+/// The segments that are loaded.
+pub type Segments = HashMap<BlobId, Arc<Segment>>;
+
+/// `before`: the entry of the same document until now.
+fn entry(mut record: DocumentRecord, segments: &Segments, before: Option<&Arc<Entry>>) -> Arc<Entry> {
+    // Release 0.1 took names with direction marks.
+    if let Cow::Owned(visible) = with_visible_marks(&record.name) {
+        record.name = visible;
+    }
+    let segment = record
+        .derived()
+        .and_then(|derived| segments.get(&derived.segment));
+    let before = before.filter(|before| before.segment.is_some() && record.derived().is_some());
+    let (segment, earlier) = match (segment, before) {
+        _ if !record.is_present() => (None, None),
+        (None, Some(before)) => (before.segment.clone(), before.derived().cloned()),
+        (segment, _) => (segment.cloned(), None),
+    };
+    Arc::new(Entry {
+        record,
+        segment,
+        earlier,
+    })
+}
+
+/// Whether a principal with this right to its collection may read and search a document. A giver may read it, too, and no role adds
+/// to this. A restricted key reads further documents than its own only through the tools that it may call, and never the files of
+/// other conversations.
+fn may_read(record: &DocumentRecord, principal: &Principal, right: Right) -> bool {
+    if principal.is_restricted && (!principal.calls_document_tool || record.is_produced()) {
+        return !record.follows_rights && record.giver.is(principal);
+    }
+    right >= Right::Read || (!record.follows_rights && principal.has_identity(record.giver.identity()))
+}
+
+impl View {
+    /// The view that follows this one: of these records, with the loaded segments.
+    pub fn renewed(
+        &self,
+        records: Vec<DocumentRecord>,
+        collections: Vec<CollectionRecord>,
+        segments: &Segments,
+    ) -> Self {
+        let records = records.into_iter();
+        let collections = collections.into_iter();
+        Self {
+            documents: records
+                .map(|record| {
+                    let before = self.documents.get(&record.id);
+                    (record.id, entry(record, segments, before))
+                })
+                .collect(),
+            collections: collections.map(|record| (record.name.clone(), record)).collect(),
+            policy: self.policy.clone(),
+        }
+    }
+
+    /// Applies a changed record.
+    pub fn take(&mut self, changed: Changed, segments: &Segments) {
+        match changed {
+            Changed::Document(Some(id), Some(record)) => {
+                let entry = entry(record, segments, self.documents.get(&id));
+                self.documents.insert(id, entry);
+            }
+            Changed::Document(Some(id), None) => drop(self.documents.remove(&id)),
+            Changed::Collection(Some(name), Some(record)) => drop(self.collections.insert(name, record)),
+            Changed::Collection(Some(name), None) => drop(self.collections.remove(&name)),
+            // No key of ours.
+            Changed::Document(None, _) | Changed::Collection(None, _) => {}
+        }
+    }
+
+    /// Adds segments that were loaded since.
+    pub fn load(&mut self, segments: &Segments) {
+        for known in self.documents.values_mut().filter(|known| known.lacks_index()) {
+            let loaded = entry(known.record.clone(), segments, None);
+            if loaded.segment.is_some() {
+                *known = loaded;
+            }
+        }
+    }
+
+    /// When a document expires; nothing if it stays or does not exist.
+    pub fn stays_until(&self, id: DocumentId) -> Option<Timestamp> {
+        self.documents.get(&id)?.record.passing_until
+    }
+
+    /// The expired attachments of questions.
+    pub fn passed(&self, now: Timestamp) -> impl Iterator<Item = DocumentId> {
+        let records = self.documents.values().map(|entry| &entry.record);
+        let passed = records.filter(move |record| record.has_passed(now));
+        passed.map(|record| record.id)
+    }
+
+    fn right_to(&self, collection: &CollectionName, principal: &Principal) -> Right {
+        let collection = self.collections.get(collection);
+        collection.map_or(Right::Nothing, |known| {
+            known.right_of(principal, &self.policy.load())
+        })
+    }
+
+    /// Whether the principal may read and search the document.
+    pub fn shows(&self, record: &DocumentRecord, principal: &Principal) -> bool {
+        may_read(record, principal, self.right_to(&record.collection, principal))
+    }
+
+    /// Whether the principal may remove the document: its giver, the writers of its collection, and administrators.
+    pub fn may_remove(&self, record: &DocumentRecord, principal: &Principal) -> bool {
+        let is_own = !record.follows_rights && record.giver.is(principal);
+        if principal.confined_key().is_some() {
+            return is_own;
+        }
+        is_own || principal.may(Role::Admin) || self.right_to(&record.collection, principal) == Right::Write
+    }
+
+    /// The present versions that the principal may read, latest first.
+    fn readable<'a>(&'a self, principal: &'a Principal) -> impl Iterator<Item = &'a Arc<Entry>> {
+        let mut rights: HashMap<&'a CollectionName, Right> = HashMap::new();
+        self.present().rev().filter(move |&entry| {
+            let collection = &entry.record.collection;
+            let right = rights
+                .entry(collection)
+                .or_insert_with(|| self.right_to(collection, principal));
+            may_read(&entry.record, principal, *right)
+        })
+    }
+
+    /// The documents that the principal may search, latest first. Leaves out attachments of single questions: only a request
+    /// that names one finds it.
+    pub fn visible<'a>(&'a self, principal: &'a Principal) -> impl Iterator<Item = &'a Arc<Entry>> {
+        let readable = self.readable(principal);
+        readable.filter(|entry| entry.record.passing_until.is_none())
+    }
+
+    /// The documents that a name of the principal may mean, with the attachments of single questions: the principal's own first, so
+    /// that no shared document takes their place, and then the latest first. Files of conversations come last, because they must not
+    /// take the place of an added document either.
+    pub fn nameable(&self, principal: &Principal) -> Vec<Arc<Entry>> {
+        let mut shown: Vec<Arc<Entry>> = self.readable(principal).cloned().collect();
+        shown.sort_by_cached_key(|entry| (entry.record.is_produced(), !entry.record.giver.is(principal)));
+        shown
+    }
+
+    /// All documents, without replaced versions.
+    pub fn present(&self) -> impl DoubleEndedIterator<Item = &Arc<Entry>> {
+        self.documents.values().filter(|entry| entry.record.is_present())
+    }
+
+    /// As [`present`](Self::present), without attachments of single questions.
+    pub fn staying(&self) -> impl DoubleEndedIterator<Item = &Arc<Entry>> {
+        self.present()
+            .filter(|entry| entry.record.passing_until.is_none())
+    }
+
+    /// The collections that the principal may search or manages.
+    pub fn visible_collections(&self, principal: &Principal) -> Vec<Collection> {
+        let mut counts: HashMap<&CollectionName, u32> = HashMap::new();
+        for entry in self.staying() {
+            *counts.entry(&entry.record.collection).or_default() += 1;
+        }
+        let policy = self.policy.load_full();
+        let mut visible = Vec::new();
+        for record in self.collections.values() {
+            if record.shows_to(principal, &policy) {
+                let count = counts.get(&record.name).copied().unwrap_or_default();
+                visible.push(record.shown(count, principal, &policy));
+            }
+        }
+        visible
+    }
+
+    /// How many documents a collection has.
+    pub fn count_in(&self, collection: &CollectionName) -> u32 {
+        let in_it = self
+            .staying()
+            .filter(|entry| entry.record.collection == *collection);
+        u32::try_from(in_it.count()).unwrap_or(u32::MAX)
+    }
+
+    /// The blobs that are needed.
+    pub fn blobs(&self) -> HashSet<BlobId> {
+        let entries = self.documents.values();
+        entries.flat_map(|entry| entry.blobs()).cloned().collect()
+    }
+
+    /// The segments that are needed in memory.
+    pub fn indexes(&self) -> HashSet<BlobId> {
+        let derived = self
+            .present()
+            .flat_map(|entry| entry.record.derived().into_iter().chain(&entry.earlier));
+        derived.map(|derived| derived.segment.clone()).collect()
+    }
+
+    /// The files of documents that have failed.
+    pub fn files_of_failed(&self) -> HashSet<BlobId> {
+        let records = self.documents.values().map(|entry| &entry.record);
+        let failed = records.filter(|record| matches!(record.stage, Stage::Failed { .. }));
+        failed.map(|record| record.file.clone()).collect()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::record::Giver;
+
+    fn record(id: DocumentId, text: &[u8], segment: &[u8]) -> DocumentRecord {
+        DocumentRecord {
+            id,
+            name: "p1020.png".to_owned(),
+            media_type: "image/png".to_owned(),
+            size_bytes: 4,
+            collection: CollectionName::default(),
+            giver: Giver::of(&Principal::anonymous()),
+            created_at: Timestamp::from_unix_ms(0),
+            file: BlobId::of(b"file"),
+            stage: Stage::Ready(Derived {
+                text: BlobId::of(text),
+                segment: BlobId::of(segment),
+                passages: 1,
+                pages: None,
+                has_vectors: false,
+                vector_kind: String::new(),
+                text_version: 0,
+                encoding: None,
+                notes: Vec::new(),
+            }),
+            passing_until: None,
+            conversations: Vec::new(),
+            version: None,
+            follows_rights: false,
+        }
+    }
+
+    #[test]
+    fn a_ready_document_stays_searchable_until_its_new_index_is_loaded() {
+        let id = DocumentId::from_ulid(ulid::Ulid::generate());
+        let (old, new) = (record(id, b"old", b"words"), record(id, b"new", b"vectors"));
+        let mut segments = Segments::from([(BlobId::of(b"words"), Arc::default())]);
+        let ready = View::default().renewed(vec![old.clone()], Vec::new(), &segments);
+        let mut changed = ready.clone();
+        changed.take(Changed::Document(Some(id), Some(new.clone())), &segments);
+        let views = [changed, ready.renewed(vec![new.clone()], Vec::new(), &segments)];
+        segments.insert(BlobId::of(b"vectors"), Arc::default());
+        for mut view in views {
+            let entry = &view.documents[&id];
+            assert!(entry.segment.is_some() && !entry.is_loaded());
+            assert!(entry.shown().status.is_final());
+            assert_eq!(entry.derived(), old.derived());
+            assert_eq!(view.blobs(), old.blobs().chain(new.blobs()).cloned().collect());
+
+            view.load(&segments);
+            assert!(view.documents[&id].is_loaded());
+            assert_eq!(view.documents[&id].derived(), new.derived());
+            assert_eq!(view.blobs(), new.blobs().cloned().collect());
+        }
+    }
+}

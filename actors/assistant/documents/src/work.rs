@@ -1,0 +1,402 @@
+//! Processes a file into its index: reads it, splits it into passages, computes their vectors and stores the result. Runs beside
+//! the actor, on the assigned node. Interrupted work starts over, on this node or another, with the same result.
+
+use std::collections::HashMap;
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use bytes::Bytes;
+use futures::future::BoxFuture;
+use troupe_protocol::error::Problem;
+
+use super::error::DocumentError;
+use super::files::Files;
+use super::index::{PassageText, Segment, Vectors, indexed};
+use super::notes::{Notes, lacks_line_of};
+use super::parser_process::DocumentParser;
+use super::passages::DocumentText;
+use super::record::{Derived, DocumentRecord, DocumentTrees, Stage, TEXT_VERSION};
+use super::view::View;
+use troupe_multimodal::embedding::Embedder;
+use troupe_multimodal::vision::Picture;
+use troupe_reading::{Kind, Part, ReadError};
+use troupe_router::index::dense::whole;
+use troupe_runtime::Deadline;
+
+/// Timeout for fetching a file from another node.
+const FETCH_WITHIN: Duration = Duration::from_secs(120);
+/// The shortest interval between two progress updates, each of which is a write to the replicated log.
+const PROGRESS_EVERY: Duration = Duration::from_millis(1_000);
+/// Passages that are embedded together between two progress updates.
+const EMBEDDED_TOGETHER: usize = 16;
+
+/// Recognises the text and content of a picture, or returns the reason for a failure.
+pub type ReadPicture = Arc<dyn Fn(Bytes) -> BoxFuture<'static, Result<Picture, String>> + Send + Sync>;
+
+/// The dependencies for reading documents. Cheap to clone.
+#[derive(Clone)]
+pub struct Tools {
+    pub trees: DocumentTrees,
+    /// The blobs of documents.
+    pub files: Files,
+    pub parser_process: DocumentParser,
+    pub read_picture: ReadPicture,
+    /// Computes the vectors of texts.
+    pub embedder: Embedder,
+}
+
+/// Why processing failed.
+enum ProcessingError {
+    /// The file cannot be read on any node.
+    Document(DocumentError),
+    /// A temporary failure; a retry may succeed.
+    Now(DocumentError),
+    Gone,
+}
+
+impl From<DocumentError> for ProcessingError {
+    fn from(error: DocumentError) -> Self {
+        match error {
+            DocumentError::Unreadable(ReadError::NotBegun(_)) => Self::Now(error),
+            DocumentError::Unreadable(_) | DocumentError::NoText(_) | DocumentError::Kind(_) => {
+                Self::Document(error)
+            }
+            error => Self::Now(error),
+        }
+    }
+}
+
+/// Processes a document. Returns whether a retry is needed.
+pub async fn bring_on(record: &DocumentRecord, view: &View, tools: &Tools) -> bool {
+    let mut work = Work {
+        record,
+        tools,
+        reported_at: Some(Instant::now()),
+    };
+    let stage = match work.derive(view).await {
+        Ok(derived) => Stage::Ready(derived),
+        Err(ProcessingError::Gone) => return false,
+        Err(ProcessingError::Document(error)) => match record.derived() {
+            // The text that an earlier release made of the file stays.
+            Some(derived) => {
+                tracing::warn!(document = %record.id, %error, "cannot read a document again; its earlier text stays in use");
+                Stage::Ready(Derived {
+                    text_version: TEXT_VERSION,
+                    notes: vec![format!(
+                        "An earlier release made this text, and figures in it may be wrong. Reading the file again failed: {error}."
+                    )],
+                    ..derived.clone()
+                })
+            }
+            None => Stage::failed(Problem::from(&error)),
+        },
+        Err(ProcessingError::Now(error)) => match &record.stage {
+            // No node may have the file of a failed document.
+            Stage::Failed { problem, .. } => Stage::failed(problem.clone()),
+            _ => {
+                tracing::warn!(document = %record.id, %error, "cannot process a document; trying again later");
+                return true;
+            }
+        },
+    };
+    match tools.trees.advance(record, stage).await {
+        Ok(_) => false,
+        Err(error) => {
+            tracing::warn!(document = %record.id, %error, "cannot store the new status of a document");
+            true
+        }
+    }
+}
+
+struct Work<'a> {
+    /// If it has a result already, it stays as it is until the new result is complete.
+    record: &'a DocumentRecord,
+    tools: &'a Tools,
+    /// When the progress was last written; nothing if the next report is due at once.
+    reported_at: Option<Instant>,
+}
+
+impl Work<'_> {
+    async fn derive(&mut self, view: &View) -> Result<Derived, ProcessingError> {
+        let record = self.record;
+        let needs_vectors = self.tools.embedder.is_ready() && !record.is_produced();
+        let kind = self.tools.embedder.kind();
+        let twins = view
+            .documents
+            .values()
+            .map(|entry| &entry.record)
+            .filter(|other| {
+                other.file == record.file && other.media_type == record.media_type && other.id != record.id
+            });
+        // The same file was added before.
+        let mut made = twins
+            .filter(|twin| !twin.is_outdated())
+            .filter_map(DocumentRecord::derived);
+        if let Some(derived) = made.find(|derived| derived.has_vectors_of(kind) || !needs_vectors) {
+            return Ok(derived.clone());
+        }
+        let known = record.derived().filter(|_| !record.is_outdated());
+        let text_version = known.map_or(TEXT_VERSION, |derived| derived.text_version);
+        let Cut {
+            text,
+            segment,
+            passages,
+            encoding,
+            notes,
+        } = match known {
+            // Only its vectors are missing.
+            Some(derived) => self.known(derived).await?,
+            None => self.read().await?,
+        };
+        // The model may have become ready while the file was read.
+        let segment = match self.tools.embedder.is_ready() && !record.is_produced() {
+            true => self.embed(segment, &text, &passages, view).await?,
+            false => segment,
+        };
+        let (count, has_vectors) = (segment.len() as u32, segment.has_vectors());
+        let pages = Some(segment.pages).filter(|pages| *pages > 0);
+        let files = &self.tools.files;
+        Ok(Derived {
+            text: files.keep(text).await?,
+            segment: files.keep(segment.to_bytes().into()).await?,
+            passages: count,
+            pages,
+            has_vectors,
+            vector_kind: kind.to_string(),
+            text_version,
+            encoding,
+            notes,
+        })
+    }
+
+    async fn known(&self, derived: &Derived) -> Result<Cut, ProcessingError> {
+        let deadline = Deadline::within(FETCH_WITHIN);
+        let files = &self.tools.files;
+        let (text, segment) = (
+            files.get(&derived.text, deadline).await?,
+            files.get(&derived.segment, deadline).await?,
+        );
+        let damaged = || {
+            DocumentError::Copies(
+                "another release of Troupe wrote the search index of this document; upgrade all nodes"
+                    .to_owned(),
+            )
+        };
+        // Vectors that it has are of another kind.
+        let segment = Segment::from_bytes(&segment)
+            .ok_or_else(damaged)?
+            .without_vectors();
+        let said = std::str::from_utf8(&text).unwrap_or_default();
+        let places = (0..segment.len()).filter_map(|number| segment.place(number));
+        let passages = places.map(|place| PassageText::of(&place, said)).collect();
+        Ok(Cut {
+            text,
+            segment,
+            passages,
+            encoding: derived.encoding.clone(),
+            notes: derived.notes.clone(),
+        })
+    }
+
+    async fn read(&mut self) -> Result<Cut, ProcessingError> {
+        let record = self.record;
+        let kind = record.kind();
+        let deadline = Deadline::within(FETCH_WITHIN);
+        let file = self.tools.files.path(&record.file, deadline).await?;
+        let mut reading = self
+            .tools
+            .parser_process
+            .read(kind, record.charset(), &file)
+            .map_err(DocumentError::from)?;
+        let (mut text, mut pages) = (DocumentText::default(), 0);
+        let (mut unseen, mut look) = (String::new(), None);
+        let (mut encoding, mut notes, mut refusal) = (None, Notes::default(), None);
+        while let Some(part) = reading.next().await.map_err(DocumentError::from)? {
+            notes.omissions.follow(&part);
+            match part {
+                Part::Pages(count) => {
+                    pages = count;
+                    text.pages.push(0);
+                }
+                // A text without pages comes in one piece, which may be large.
+                Part::Text(said) if text.text.is_empty() => text.text = said,
+                Part::Text(said) => text.text.push_str(&said),
+                Part::Picture(picture) => match (self.tools.read_picture)(picture.into()).await {
+                    Ok(seen) => {
+                        let said = seen.in_words();
+                        if said.is_empty() && unseen.is_empty() {
+                            unseen = ", and nothing was recognised in its images".to_owned();
+                        }
+                        text.text.push_str(&said);
+                        text.text.push('\n');
+                        // Only a document that is a picture has features of its own.
+                        look = seen.look.filter(|_| kind == Kind::Picture);
+                    }
+                    Err(reason) => {
+                        unseen = format!(", and its images could not be read ({reason})");
+                        notes.omissions.add(&format!("images ({reason})"));
+                        refusal = Some(reason);
+                    }
+                },
+                Part::Encoding(name) => encoding = encoding.or(Some(name)),
+                Part::Unread(_) => {}
+                Part::Remark(sentence) => notes.remark(&sentence),
+                Part::PageEnd => {
+                    text.end_page(pages);
+                    let progress = text.pages.len() as f32 / pages.max(1) as f32;
+                    self.report(Stage::Reading { progress }).await?;
+                }
+            }
+        }
+        if !text.text.chars().any(char::is_alphanumeric) && look.is_none() {
+            if let Some(unread) = notes.unread().filter(|_| refusal.is_none()) {
+                unseen = format!("{unseen}. Not read: {unread}");
+            }
+            return Err(DocumentError::NoText(unseen).into());
+        }
+        if let (Some(reason), Some(derived)) = (refusal, record.derived()) {
+            let earlier = self
+                .tools
+                .files
+                .get(&derived.text, Deadline::within(FETCH_WITHIN))
+                .await?;
+            if lacks_line_of(&text.text, &String::from_utf8_lossy(&earlier)) {
+                let lost = format!("its images could not be read ({reason})");
+                return Err(DocumentError::from(ReadError::TooMuch(lost)).into());
+            }
+        }
+        let mut cut = cut(text, kind).await?;
+        if let Some(look) = look {
+            cut.segment = cut.segment.with_look(&look);
+        }
+        // Attachments and embedded parts have encodings of their own.
+        cut.encoding = encoding.filter(|_| record.media_type.starts_with("text/"));
+        cut.notes = notes.sentences();
+        Ok(cut)
+    }
+
+    /// Adds vectors to the passages. Vectors of the same text in another document, or in an earlier version of this one, are
+    /// reused.
+    async fn embed(
+        &mut self,
+        segment: Segment,
+        text: &Bytes,
+        passages: &[PassageText],
+        view: &View,
+    ) -> Result<Segment, ProcessingError> {
+        let mut wanted: HashMap<u64, Option<Vec<i16>>> =
+            passages.iter().map(|passage| (passage.digest(), None)).collect();
+        for entry in view.documents.values() {
+            let is_missing = |digest| wanted.get(&digest).is_some_and(Option::is_none);
+            if entry
+                .segment
+                .as_ref()
+                .is_none_or(|segment| !segment.has_any(is_missing))
+            {
+                continue;
+            }
+            // Read from the disk: a node that uses a vector server does not hold the vectors in memory.
+            let Some(known) = self.segment_of(&entry.record).await else {
+                continue;
+            };
+            let dimensions = self.tools.embedder.dimensions();
+            let comparable = known
+                .known_vectors()
+                .filter(|(_, vector)| Some(vector.len()) == dimensions);
+            for (digest, vector) in comparable {
+                if let Some(missing) = wanted.get_mut(&digest).filter(|vector| vector.is_none()) {
+                    *missing = Some(vector.to_vec());
+                }
+            }
+        }
+        let is_missing = |passage: &&PassageText| wanted.get(&passage.digest()).is_some_and(Option::is_none);
+        let missing: Vec<&PassageText> = passages.iter().filter(is_missing).collect();
+        let count = missing.len();
+        // The vectors of a large sheet take minutes, and neither reading nor SQL needs them.
+        let text = match count > 0 && self.record.is_awaited() {
+            true => Some(self.tools.files.keep(text.clone()).await?),
+            false => None,
+        };
+        self.reported_at = None;
+        for (number, together) in missing.chunks(EMBEDDED_TOGETHER).enumerate() {
+            let progress = (number * EMBEDDED_TOGETHER) as f32 / count as f32;
+            let text = text.clone();
+            self.report(Stage::Indexing { progress, text }).await?;
+            let Some(vectors) = self.vectors(together).await else {
+                return Ok(segment); // searched by words until a model is available
+            };
+            for (passage, vector) in together.iter().zip(vectors) {
+                wanted.insert(passage.digest(), Some(vector));
+            }
+        }
+        let vector_of = |passage: &PassageText| wanted.get(&passage.digest()).cloned().flatten();
+        let vectors: Option<Vec<Vec<i16>>> = passages.iter().map(vector_of).collect();
+        Ok(match vectors.and_then(|vectors| Vectors::of(&vectors)) {
+            Some(vectors) => segment.with_vectors(vectors),
+            None => segment,
+        })
+    }
+
+    async fn segment_of(&self, record: &DocumentRecord) -> Option<Segment> {
+        let kind = self.tools.embedder.kind();
+        let derived = record.derived().filter(|derived| derived.has_vectors_of(kind))?;
+        let bytes = self
+            .tools
+            .files
+            .get(&derived.segment, Deadline::within(FETCH_WITHIN))
+            .await;
+        Segment::from_bytes(&bytes.ok()?)
+    }
+
+    async fn vectors(&self, passages: &[&PassageText]) -> Option<Vec<Vec<i16>>> {
+        let texts: Vec<String> = passages.iter().map(|passage| passage.text.clone()).collect();
+        match self.tools.embedder.embed_patiently(&texts).await {
+            Ok(vectors) => Some(vectors.iter().map(|vector| whole(vector)).collect()),
+            Err(error) => {
+                tracing::info!(%error, "cannot compute the vectors of a document; only keyword search finds its passages");
+                None
+            }
+        }
+    }
+
+    /// Writes the progress, at most once per interval.
+    async fn report(&mut self, stage: Stage) -> Result<(), ProcessingError> {
+        if !self.record.is_awaited() || self.reported_at.is_some_and(|at| at.elapsed() < PROGRESS_EVERY) {
+            return Ok(());
+        }
+        let advanced = self.tools.trees.advance(self.record, stage).await;
+        self.reported_at = Some(Instant::now());
+        match advanced {
+            Ok(false) => Err(ProcessingError::Gone),
+            // A failed progress update does not stop the work.
+            Ok(true) | Err(_) => Ok(()),
+        }
+    }
+}
+
+/// A text with its passages, their word index, and how it was read.
+struct Cut {
+    text: Bytes,
+    segment: Segment,
+    passages: Vec<PassageText>,
+    encoding: Option<String>,
+    notes: Vec<String>,
+}
+
+async fn cut(text: DocumentText, kind: Kind) -> Result<Cut, ProcessingError> {
+    let work = move || {
+        let (segment, passages) = indexed(&text, kind);
+        Cut {
+            segment,
+            passages,
+            text: text.text.into(),
+            encoding: None,
+            notes: Vec::new(),
+        }
+    };
+    let done = tokio::task::spawn_blocking(work).await;
+    done.map_err(|panic| {
+        tracing::error!(%panic, "cannot split a text into passages");
+        ProcessingError::Document(ReadError::NotIndexed.into())
+    })
+}

@@ -1,0 +1,137 @@
+//! The order in which subjects get a message.
+//!
+//! # Layout
+//! - `follow_ups`: their forms; `completion`: the full question behind "and in Paris?"; `details`: a value of the last answer
+//! - `several`: several questions in one message
+//! - `declining`: what is said when nothing is understood
+
+mod completion;
+mod declining;
+mod details;
+mod follow_ups;
+mod several;
+
+use troupe_router::responder::Response;
+
+use crate::asking::{Ask, Memo, Outcome};
+use crate::routing::planner::Planner;
+use crate::{databases, dates, files, git, notes, quotes, routing, sums, tables, talk};
+
+pub async fn answer(ask: &Ask<'_>, planner: &dyn Planner, has_model: bool) -> Outcome {
+    let outcome = match by_form(ask).await {
+        Some(outcome) => Some(outcome),
+        None => match of_several(ask, planner).await {
+            Some(outcome) => Some(outcome),
+            None => without_form(ask, planner).await,
+        },
+    };
+    declining::explained(outcome, ask, has_model)
+}
+
+async fn of_several(ask: &Ask<'_>, planner: &dyn Planner) -> Option<Outcome> {
+    let (mut answers, mut memo): (Vec<_>, Memo) = (Vec::new(), ask.memo.clone());
+    for question in several::questions(&ask.sentence) {
+        let part = Ask {
+            memo: &memo,
+            ..ask.with(question)
+        };
+        let outcome = match by_form(&part).await {
+            Some(outcome) => Some(outcome),
+            None => without_form(&part, planner).await,
+        };
+        memo = outcome
+            .as_ref()
+            .and_then(|outcome| outcome.memo.clone())
+            .unwrap_or(memo);
+        answers.push((question, outcome));
+    }
+    several::joined(answers, memo, ask).await
+}
+
+/// A follow-up, or else a search.
+async fn without_form(ask: &Ask<'_>, planner: &dyn Planner) -> Option<Outcome> {
+    if ask.has_new_attachments() {
+        return by_search(ask, planner).await;
+    }
+    if let Some(outcome) = details::answer(ask) {
+        return Some(outcome);
+    }
+    let measured = sums::with_other_measure(ask).await;
+    let measured = measured.map(|question| completion::Completed { question, note: None });
+    if let Some(completed) = measured.or_else(|| completion::completed(ask)) {
+        let ask = ask.with(&completed.question);
+        let outcome = match by_form(&ask).await {
+            Some(outcome) => Some(outcome),
+            None => by_search(&ask, planner).await,
+        };
+        if let Some(mut outcome) = outcome {
+            match (&mut outcome.response, completed.note) {
+                (Response::Ended(ending), Some(note)) => ending.text += &format!("\n\n(Note: {note}.)"),
+                (Response::Calls { planned, .. }, note) => planned.iter_mut().take(1).for_each(|call| {
+                    call.note = [call.note.take(), note.clone()]
+                        .into_iter()
+                        .flatten()
+                        .reduce(|one, other| one + "; " + &other);
+                }),
+                _ => {}
+            }
+            return Some(outcome);
+        }
+    }
+    by_search(ask, planner).await
+}
+
+/// The subjects whose sentences have fixed forms. They read with tools only after a pattern has matched.
+async fn by_form(ask: &Ask<'_>) -> Option<Outcome> {
+    macro_rules! first_of {
+        ($($subject:expr),*) => {$(
+            if let Some(outcome) = Box::pin($subject).await {
+                return Some(asked(outcome, ask));
+            }
+        )*};
+    }
+    first_of!(talk::answer(ask), sums::answer(ask), dates::answer(ask), async {
+        routing::reply(ask)
+    });
+    first_of!(
+        git::answer(ask),
+        files::answer(ask),
+        databases::answer(ask),
+        notes::answer(ask)
+    );
+    None
+}
+
+/// Any tool, table or text may have the answer.
+async fn by_search(ask: &Ask<'_>, planner: &dyn Planner) -> Option<Outcome> {
+    let routed = Box::pin(routing::answer(ask, planner)).await;
+    if routed.as_ref().is_some_and(|routed| routed.is_certain) {
+        return routed.map(|routed| asked(routed.outcome, ask));
+    }
+    if let Some(outcome) = Box::pin(tables::answer(ask)).await {
+        return Some(asked(outcome, ask));
+    }
+    let found = [
+        Box::pin(quotes::answer(ask)).await,
+        routed.map(|routed| routed.outcome),
+    ];
+    let sure = found.iter().flatten().find(|outcome| outcome.is_sure()).cloned();
+    let mut outcome = sure.or(found.into_iter().flatten().next())?;
+    if !outcome.is_sure()
+        && ask.has_new_attachments()
+        && let Some(offer) = Box::pin(tables::offer_for_attachment(ask)).await
+        && let Response::Ended(ending) = &mut outcome.response
+    {
+        let before_sources = ending.text.rfind("\n\n[1] ").unwrap_or(ending.text.len());
+        ending.text.insert_str(before_sources, &format!("\n\n{offer}"));
+    }
+    Some(asked(outcome, ask))
+}
+
+/// Notes the question that follow-ups change, unless the subject has.
+fn asked(mut outcome: Outcome, ask: &Ask<'_>) -> Outcome {
+    if let Some(memo) = outcome.memo.as_mut().filter(|memo| memo.question.is_empty()) {
+        ask.sentence.whole().clone_into(&mut memo.question);
+    }
+    outcome
+}

@@ -1,0 +1,95 @@
+//! The statements of documents, files and notes.
+
+use serde::Deserialize;
+use serde_json::json;
+use troupe_documents::quoting;
+use troupe_documents::quoting::{Shape, Statement, Stems, Term};
+use troupe_protocol::document::FoundPassage;
+use troupe_router::responder::Read;
+
+use super::question::begins;
+use crate::asking::{Ask, Thing, Unread};
+use crate::files::folders::{self, File};
+use crate::notes;
+
+const PASSAGES_MAX: usize = 12;
+/// What is read of one file.
+const FILE_BYTES_MAX: usize = 32 * 1024;
+const TITLE_BYTES_MAX: usize = 60;
+
+#[derive(Default)]
+pub struct Sources {
+    /// The name of each text, the call that has read it, and its file. The first are the `passages`.
+    pub all: Vec<(String, Read, Option<Thing>)>,
+    pub passages: Vec<FoundPassage>,
+    pub statements: Vec<Statement>,
+    pub unread: Option<Unread>,
+}
+
+impl Sources {
+    /// Searches these documents, or all.
+    pub async fn search(ask: &Ask<'_>, query: &str, documents: &[String]) -> Self {
+        let mut sources = Self::default();
+        let may_find = !documents.is_empty() || ask.tools.node.has_document(None);
+        let Some(tool) = ask.tools.built_in("search_documents").filter(|_| may_find) else {
+            return sources;
+        };
+        let names: [&[&str]; 3] = [&["query"], &["documents"], &["limit"]];
+        let values = [json!(query), json!(documents), json!(PASSAGES_MAX)];
+        let values: Vec<_> = names.into_iter().zip(values).collect();
+        match ask.tools.read(&tool, &values).await {
+            Ok(read) => {
+                let passages = Vec::deserialize(&read.result["structuredContent"]["passages"]);
+                sources.passages = passages.unwrap_or_default();
+                for found in sources.passages.clone() {
+                    let said = quoting::statements_of(std::slice::from_ref(&found));
+                    sources.add(said, (found.name, read.clone(), None));
+                }
+            }
+            Err(unread) => sources.unread = Some(unread),
+        }
+        sources
+    }
+
+    /// Adds files, first those with the terms in their names, and notes.
+    pub async fn add_others(&mut self, ask: &Ask<'_>, terms: &[Term]) {
+        let listing = folders::list(ask.tools).await;
+        let mut files: Vec<&File> = listing.files().filter(|file| file.is_text()).collect();
+        let lacked = |name: Stems| terms.iter().filter(|term| term.place_in(&name) <= 0.0).count();
+        files.sort_by_cached_key(|file| lacked(Stems::of(&file.name)));
+        let (texts, unread) = folders::texts(ask.tools, &files).await;
+        // A single file may be no text after all.
+        let unread = unread.filter(|unread| !unread.is_of_tool);
+        self.unread = self.unread.take().or(listing.unread.clone()).or(unread);
+        for folders::Text { file, read } in texts {
+            let text = &read.text()[..read.text().floor_char_boundary(FILE_BYTES_MAX)];
+            let said = match file.extension().as_str() {
+                "csv" | "tsv" => quoting::rows(0, &file.name, text),
+                _ => quoting::statements(0, &file.name, None, text),
+            };
+            self.add(said, (file.name.clone(), read, Some(file.thing())));
+        }
+        let (notes, unread) = notes::texts(ask).await;
+        self.unread = self.unread.take().or(unread);
+        for notes::Text { text, thing, read } in notes {
+            let said = quoting::statements(0, "", None, &format!("- {text}"));
+            self.add(said, (read.server.clone(), read, thing));
+        }
+    }
+
+    fn add(&mut self, mut said: Vec<Statement>, source: (String, Read, Option<Thing>)) {
+        // A short first line that stands alone says what the text is about.
+        let first = said.first().filter(|first| first.shape == Shape::Sentence);
+        let alone = first.filter(|first| said.get(1).is_some_and(|next| next.block != first.block));
+        let title = alone.map(|first| first.text.clone());
+        let title = title.filter(|text| text.len() <= TITLE_BYTES_MAX && !text.ends_with(['.', ',']));
+        let date = said.iter().take(5).find(|line| begins("date_line", &line.text));
+        let context = [title, date.map(|line| line.text.clone())].map(Option::unwrap_or_default);
+        for statement in &mut said {
+            statement.source = self.all.len();
+            statement.context = format!("{} {}", statement.context, context.join(" "));
+        }
+        self.statements.extend(said);
+        self.all.push(source);
+    }
+}

@@ -1,0 +1,97 @@
+//! Quotations as answers, with their sources.
+
+use std::collections::BTreeMap;
+
+use troupe_documents::quoting;
+use troupe_documents::quoting::{Candidate, IN_DOUBT, SURE_MIN, Stems, Term};
+use troupe_protocol::text::escape_markdown;
+
+use super::choice::{self, LISTED_MAX};
+use super::question::{Question, begins};
+use super::sources::Sources;
+use super::values;
+use crate::asking::{Ask, Memo, Outcome, ThingKind, only};
+
+/// The confidence in an answer that its form decides, in one that another text gives as well, and in the closest passage.
+pub const BY_FORM: f32 = 0.8;
+const WITH_RIVAL: f32 = 0.55;
+const CLOSEST: f32 = 0.2;
+/// Longest file that is shown in full.
+const WHOLE_BYTES_MAX: usize = 4_000;
+
+/// What the search says to a query without terms.
+pub fn beginning(sources: Sources) -> Option<Outcome> {
+    let Some((_, read, _)) = sources.all.into_iter().next() else {
+        return sources.unread.map(Outcome::from);
+    };
+    Some(Outcome::said(read.result["_meta"]["troupe/answer"].as_str()?).with_sources([read], BY_FORM))
+}
+
+/// The only short file that has all terms, and the last of them in its name or its title.
+pub fn whole(question: &Question, sources: &Sources) -> Option<Outcome> {
+    let (terms, is_asked) = (&question.terms, question.key("show") == "whole");
+    let subject = terms.last().filter(|_| is_asked)?;
+    let files = sources.all.iter().filter(|(name, read, file)| {
+        let (text, title) = (read.text(), read.text().lines().next().unwrap_or_default());
+        let has = |text, term: &Term| term.place_in(&Stems::of(&format!("{name} {text}"))) >= SURE_MIN;
+        let is_file = file.as_ref().is_some_and(|file| file.kind == ThingKind::File);
+        let is_about = is_file && text.len() <= WHOLE_BYTES_MAX && has(title, subject);
+        is_about && terms.iter().all(|term| has(text, term))
+    });
+    let (name, read, file) = only(files)?;
+    let text = escape_markdown(&format!("{name} says:\n{}", read.text().trim())).replace('\n', "  \n> ");
+    let outcome = Outcome::said(text).with_sources([read.clone()], BY_FORM);
+    Some(outcome.noting(|memo| memo.things.extend(file.clone())))
+}
+
+/// `doubt`: what precedes statements that may not be the answer. With another text than [`IN_DOUBT`], the message is declined.
+pub fn quoted(ask: &Ask<'_>, asked: &Question, all: &[Candidate], sources: &Sources, doubt: &str) -> Outcome {
+    let (mut cited, mut reads, mut memo) = (BTreeMap::new(), Vec::new(), Memo::default());
+    let (mut lines, today) = (vec![doubt.to_owned()], ask.sentence.now.date());
+    ask.sentence.whole().clone_into(&mut memo.question);
+    if let ([best], "") = (all, doubt) {
+        let (said, mut amounts) = (&best.statement, values::amounts(&best.statement.text));
+        (memo.quote, memo.fields) = (Some(said.quoted()), said.fields.clone());
+        let day = |is_past| choice::day(best, is_past, today);
+        memo.date = day(asked.key("show") == "last").or(day(true));
+        memo.amount = amounts.pop().filter(|_| amounts.is_empty()).map(|(value, unit)| {
+            let unit = unit.split(' ').next().filter(|unit| begins("unit", unit));
+            unit.map_or(value.clone(), |unit| format!("{value} {unit}"))
+        });
+        if let Some(date) = memo.date.filter(|_| asked.key("show") == "until") {
+            let days = (date - today).get_days();
+            let amount = format!("{days} {}", if days == 1 { "day" } else { "days" });
+            lines.push(format!("{amount} until {}.", date.strftime("%A, %-d %B %Y")));
+            memo.amount = Some(amount);
+        }
+    }
+    for said in all.iter().take(LISTED_MAX).map(|one| &one.statement) {
+        let ((name, read, file), number) = (&sources.all[said.source], said.source + 1);
+        let text = escape_markdown(&said.quoted());
+        if let Some(found) = sources.passages.get(said.source) {
+            let source = escape_markdown(&quoting::source(found, &said.headings));
+            cited.entry(number).or_insert(format!("[{number}] {source}"));
+            lines.push(format!("{text} [{number}]"));
+            memo.keep("quotes", &[found.passage.document_id]);
+        } else {
+            let place = [std::slice::from_ref(name), &said.headings].concat();
+            lines.push(format!("{text} ({})", escape_markdown(&place.join(" › "))));
+        }
+        let file = file.clone().filter(|file| !memo.things.contains(file));
+        memo.things.extend(file);
+        reads.extend((!reads.contains(read)).then(|| read.clone()));
+    }
+    lines.extend((all.len() > LISTED_MAX).then(|| format!("There are {} more.", all.len() - LISTED_MAX)));
+    let confidence = match all {
+        _ if !doubt.is_empty() => CLOSEST,
+        [best] => best.confidence().max(BY_FORM),
+        _ => WITH_RIVAL,
+    };
+    lines.push(cited.into_values().collect::<Vec<_>>().join("\n"));
+    let outcome = match (doubt, lines.join("\n\n")) {
+        ("" | IN_DOUBT, text) => Outcome::said(text.trim()),
+        (_, text) => Outcome::declined(text.trim()),
+    };
+    let memo = Some(memo);
+    Outcome { memo, ..outcome }.with_sources(reads, confidence)
+}

@@ -1,0 +1,212 @@
+//! Any tool, chosen by its description and filled by its schema. It is called only if every word that carries meaning has a place in
+//! the tool or its arguments; otherwise its form is offered with the values that are certain.
+//!
+//! # Layout
+//! - `arguments`: a message as the arguments of one tool; [`planner`]: language models that fill them instead
+//! - `choosing`: which tool is meant; `offers`: calls and forms; `replies`: replies to forms and to requests for approval
+
+mod arguments;
+mod choosing;
+mod offers;
+pub mod planner;
+mod replies;
+#[cfg(test)]
+mod tests;
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use serde_json::Value;
+use troupe_protocol::routing::{Decision, PlannerKind};
+use troupe_router::selection::Ranked;
+use troupe_tools::{Arguments, SERVER_NAME, ToolDocument, form, results};
+use troupe_words::analysis;
+
+pub use choosing::called;
+pub(crate) use replies::{consent, reply};
+
+use crate::asking::{self, Ask, Outcome, only};
+use arguments::{Known, Question, Reading, WORDS, is_changing};
+use choosing::{Candidate, Choice};
+use planner::{Plan, PlanContext, PlanRequest, Planner};
+
+/// How long a language model may take to fill arguments.
+const PLANNED_WITHIN: Duration = Duration::from_secs(30);
+
+pub(crate) struct Routed {
+    pub outcome: Outcome,
+    /// Whether it goes before tables and quotations.
+    pub is_certain: bool,
+}
+
+fn is_for_quotes(tool: &ToolDocument) -> bool {
+    &*tool.server == SERVER_NAME && ["search_documents", "find_similar_pictures"].contains(&&*tool.name)
+}
+
+/// Calls or forms. Nothing if no tool is near.
+pub(crate) async fn answer(ask: &Ask<'_>, planner: &dyn Planner) -> Option<Routed> {
+    if let Some(outcome) = by_name(ask) {
+        return Some(Routed {
+            outcome,
+            is_certain: true,
+        });
+    }
+    let (question, node) = (Question::read(&ask.sentence)?, ask.tools.node);
+    let mut known = Known {
+        earlier: ask.memo.lasting.clone(),
+        ..Known::default()
+    };
+    let page = ask
+        .turns
+        .last()
+        .and_then(|turn| turn.screen.as_ref()?.url.clone());
+    known
+        .earlier
+        .extend(page.map(|url| ("url".to_owned(), url.into())));
+    let pointed = pointed_at(ask, &question, &known);
+    let mut text = choosing::search_text(&question, &|word| node.knows(word));
+    text.extend(
+        pointed
+            .iter()
+            .flat_map(|(_, pointed)| &pointed.about)
+            .map(|term| format!(" {term}")),
+    );
+    let read = |ranked: &Ranked| {
+        let pointed = pointed
+            .as_ref()
+            .filter(|(server, _)| **server == *ranked.tool.server);
+        Reading::of(
+            &question,
+            &ranked.tool,
+            pointed.map_or(&known, |(_, pointed)| pointed),
+        )
+    };
+    let ranked = node.rank(&text, is_for_quotes).await;
+    let mut choice = Choice::of(ranked, read);
+    let first = choice.candidates.first_mut()?;
+    let (kind, note) = by_model(ask, planner, first, &known)
+        .await
+        .unwrap_or((PlannerKind::Rules, None));
+    let first = choice.candidates.first()?;
+    if !first.is_evident() {
+        let mut others = node.tools().iter().filter(|tool| &*tool.server != SERVER_NAME);
+        let outcome = offers::choice(&choice, &choice.offered(others.nth(1).is_none()))?;
+        return Some(Routed {
+            outcome,
+            is_certain: false,
+        });
+    }
+    let (tool, reading) = (&first.ranked.tool, &first.reading);
+    let mut route = offers::ranked_route(&choice, first, Decision::Call);
+    route.planner = kind;
+    route.why.extend(note.map(|note| format!(" Note: {note}.")));
+    // A table or a text may have what a tool reads, but it does not do what a tool does.
+    let is_named = reading.unsaid == 0
+        && (!ask.has_new_attachments() || (reading.has_verb && !question.asks) || reading.typed > 0);
+    Some(Routed {
+        is_certain: (reading.acts && reading.unplaced.is_empty())
+            || (reading.is_complete() && (is_named || reading.typed > 0)),
+        outcome: match reading.is_complete() {
+            true => offers::calls(tool, reading, route),
+            false => offers::form(tool, reading, route),
+        },
+    })
+}
+
+/// "Run list_orders": the only tool of this name, or its form if it needs arguments.
+fn by_name(ask: &Ask<'_>) -> Option<Outcome> {
+    let sentence = &ask.sentence;
+    let at = arguments::FORMS
+        .longest("by_name", sentence, 0)
+        .filter(|at| at + 1 == sentence.words.len())?;
+    let name = sentence.written(at..at + 1);
+    let is_it = |tool: &&Arc<ToolDocument>| {
+        tool.name == name || name.split_once('/') == Some((&tool.server, &tool.name))
+    };
+    let tool = only(ask.tools.node.tools().iter().filter(is_it))?;
+    let (none, subject) = (Arguments::new(), "this tool");
+    let missing = form::of(tool, &none, 1.0).missing;
+    Some(match missing.is_empty() {
+        true => Outcome::calls(vec![asking::call(tool, none, subject)]),
+        false => Outcome::form(
+            arguments::ask_for(&tool.input_schema.read(), &missing),
+            tool,
+            none,
+            subject,
+        ),
+    })
+}
+
+/// For "close it": the server of the call before, with that call's arguments and result.
+fn pointed_at<'a>(ask: &Ask<'a>, question: &Question<'_>, known: &Known) -> Option<(&'a str, Known)> {
+    let [call] = ask.previous()?.calls.as_slice() else {
+        return None;
+    };
+    if question.asks || call.failed || !matches!(question.word(question.lead + 1), "it" | "that") {
+        return None;
+    }
+    let result = call
+        .result
+        .as_ref()
+        .and_then(results::only_value)
+        .unwrap_or_default();
+    let fields = [&result, &call.arguments]
+        .into_iter()
+        .filter_map(Value::as_object)
+        .flatten();
+    let name = analysis::spaced(&call.tool).to_lowercase();
+    let nouns = name
+        .split(' ')
+        .filter(|word| !is_changing(word) && !WORDS.looking.has(word));
+    let pointed = Known {
+        earlier: known
+            .earlier
+            .iter()
+            .chain(fields)
+            .map(|(name, value)| (name.clone(), value.clone()))
+            .collect(),
+        about: nouns.flat_map(analysis::terms).collect(),
+        ..Known::default()
+    };
+    Some((&call.server, pointed))
+}
+
+/// Lets a language model fill the arguments of the best tool. The words that it leaves out stay without a place.
+async fn by_model(
+    ask: &Ask<'_>,
+    planner: &dyn Planner,
+    first: &mut Candidate,
+    known: &Known,
+) -> Option<(PlannerKind, Option<String>)> {
+    if planner.kind() == PlannerKind::Rules
+        || first.reading.subjects == 0
+        || !first.reading.further.is_empty()
+    {
+        return None;
+    }
+    let request = PlanRequest {
+        question: &ask.sentence.text,
+        tool: &first.ranked.tool,
+        context: &PlanContext {
+            earlier: known.earlier.clone(),
+        },
+        now: &ask.sentence.now,
+        within: PLANNED_WITHIN,
+    };
+    let (filled, missing) = match planner.fill(request).await {
+        Plan::Filled(filled) => (filled, Vec::new()),
+        Plan::Missing { filled, names, .. } => (filled, names),
+        Plan::Refused { .. } => return None,
+    };
+    if filled.planner != PlannerKind::Rules {
+        let written = analysis::terms(&Value::Object(filled.arguments.clone()).to_string());
+        let reading = &mut first.reading;
+        reading
+            .unplaced
+            .retain(|part| analysis::terms(part).iter().any(|term| !written.contains(term)));
+        reading.unplaced_words = reading.unplaced_words.min(reading.unplaced.len());
+        (reading.arguments, reading.sources, reading.missing) = (filled.arguments, filled.sources, missing);
+        first.estimate();
+    }
+    Some((filled.planner, filled.note))
+}

@@ -1,0 +1,182 @@
+//! A reading as calls, or as forms with a question.
+
+use serde_json::Value;
+use troupe_protocol::conversation::{ToolOffer, TurnStatus};
+use troupe_protocol::routing::{Decision, Route};
+use troupe_protocol::text::{escape_markdown, shortened};
+use troupe_router::responder::{Ending, PlannedCall};
+use troupe_tools::{ToolDocument, form};
+
+use super::arguments::{Reading, ValueSource, ask_for, explained};
+use super::choosing::{Candidate, Choice};
+use crate::asking::Outcome;
+
+/// Candidates that a route lists.
+const EXPLAINED_TOOLS_MAX: usize = 5;
+/// Longest quotation of words without a place, in characters.
+const UNPLACED_CHARS_MAX: usize = 160;
+
+/// The route to a tool with the arguments of a reading.
+pub fn route(tool: &ToolDocument, reading: &Reading, why: String, confidence: f32) -> Route {
+    Route {
+        sources: explained(&reading.sources, &reading.arguments),
+        confidence,
+        ..Route::call(
+            &tool.server,
+            &tool.name,
+            Value::Object(reading.arguments.clone()),
+            why,
+        )
+    }
+}
+
+/// The route to a candidate, with the others that were considered.
+pub fn ranked_route(choice: &Choice, chosen: &Candidate, decision: Decision) -> Route {
+    let ranked = &chosen.ranked;
+    let meaning = ranked
+        .dense
+        .map(|cosine| format!(", semantic score {cosine:.2}"))
+        .unwrap_or_default();
+    let scores = format!(
+        "keyword score {:.2}{meaning}, confidence {:.0} %",
+        ranked.lexical,
+        ranked.confidence * 100.0
+    );
+    let tool = format!("{}/{}", ranked.tool.server, ranked.tool.name);
+    let why = match decision {
+        Decision::Call => format!("{tool} is the best match ({scores})."),
+        Decision::Ask => format!("{tool} matches ({scores}), but another tool matches about as well."),
+        _ => {
+            format!("{tool} is the closest match, but not close enough to call it without asking ({scores}).")
+        }
+    };
+    let others = choice
+        .candidates
+        .iter()
+        .filter(|other| !std::ptr::eq(*other, chosen));
+    let candidates = [chosen].into_iter().chain(others).take(EXPLAINED_TOOLS_MAX);
+    Route {
+        decision,
+        candidates: candidates
+            .map(|candidate| candidate.ranked.to_candidate())
+            .collect(),
+        ..route(&ranked.tool, &chosen.reading, why, ranked.confidence)
+    }
+}
+
+/// The call of a route, and one for each further value.
+pub fn calls(tool: &ToolDocument, reading: &Reading, route: Route) -> Outcome {
+    let mut planned = vec![PlannedCall::new(route.clone(), tool)];
+    for (name, value, words) in &reading.further {
+        let mut other = reading.clone();
+        other.arguments.insert(name.clone(), value.clone());
+        for (_, source) in other.sources.iter_mut().filter(|(argument, _)| argument == name) {
+            if let ValueSource::Said(first) = std::mem::replace(source, ValueSource::Said(words.clone())) {
+                planned[0].question = Some(first);
+            }
+        }
+        let route = Route {
+            sources: explained(&other.sources, &other.arguments),
+            arguments: Value::Object(other.arguments),
+            ..route.clone()
+        };
+        let mut call = PlannedCall::new(route, tool);
+        call.question = Some(words.clone());
+        planned.push(call);
+    }
+    Outcome::calls(planned)
+}
+
+fn offer(tool: &ToolDocument, reading: &Reading, confidence: f32) -> ToolOffer {
+    ToolOffer {
+        missing: reading.missing.clone(),
+        ..form::of(tool, &reading.arguments, confidence)
+    }
+}
+
+/// The sentence on the words without a place, with a space behind it.
+fn ignored(reading: &Reading) -> String {
+    let further = reading.further.iter().map(|(_, _, words)| words);
+    let parts: Vec<&str> = reading
+        .unplaced
+        .iter()
+        .chain(further)
+        .map(String::as_str)
+        .collect();
+    match parts.is_empty() {
+        true => String::new(),
+        false => format!(
+            "I ignored “{}”. ",
+            escape_markdown(&shortened(&parts.join("”, “"), UNPLACED_CHARS_MAX))
+        ),
+    }
+}
+
+/// The form of the tool that is meant, with the question for what it lacks.
+pub fn form(tool: &ToolDocument, reading: &Reading, route: Route) -> Outcome {
+    let text = match &reading.unknown_place {
+        Some(place) => format!(
+            "I don't know the time zone of {}. Please name a larger city near it, or a time zone such as Europe/Paris.",
+            escape_markdown(&shortened(place, UNPLACED_CHARS_MAX))
+        ),
+        None if reading.missing.is_empty() => format!(
+            "{}Nothing was called. Check the form and run it, or reply yes.",
+            ignored(reading)
+        ),
+        None => ignored(reading) + &ask_for(&tool.input_schema.read(), &reading.missing),
+    };
+    let ending = Ending {
+        offers: vec![offer(tool, reading, route.confidence)],
+        missing: reading.missing.clone(),
+        route: Some(route),
+        ..Ending::new(TurnStatus::ArgumentNeeded, text)
+    };
+    ending.into()
+}
+
+/// The forms of the tools that may be meant. Clients that show forms show only the first paragraph.
+pub fn choice(choice: &Choice, offered: &[&Candidate]) -> Option<Outcome> {
+    let first = offered.first()?;
+    let offers: Vec<ToolOffer> = offered
+        .iter()
+        .map(|one| offer(&one.ranked.tool, &one.reading, one.ranked.confidence))
+        .collect();
+    let line = |(place, offer): (usize, &ToolOffer)| {
+        format!(
+            "{}. {} ({}/{})",
+            place + 1,
+            escape_markdown(&offer.title),
+            offer.server,
+            escape_markdown(&offer.tool)
+        )
+    };
+    let lines = offers.iter().enumerate().map(line).collect::<Vec<_>>().join("\n");
+    let is_tied = offered.iter().filter(|one| one.reading.is_complete()).count() > 1;
+    let (question, reply) = match offers.len() {
+        1 => (
+            "I'm not sure. Do you mean this?",
+            "Reply yes, or ask in other words.",
+        ),
+        _ if is_tied => (
+            "More than one tool can do this. Which one do you mean?",
+            "Reply with a number.",
+        ),
+        _ => (
+            "I'm not sure. Do you mean one of these?",
+            "Reply with a number, or ask in other words.",
+        ),
+    };
+    let (status, decision) = match is_tied {
+        true => (TurnStatus::ArgumentNeeded, Decision::Ask),
+        false => (TurnStatus::NothingFits, Decision::OfferNearest),
+    };
+    let ending = Ending {
+        route: Some(ranked_route(choice, first, decision)),
+        offers,
+        ..Ending::new(
+            status,
+            format!("{}{question}\n\n{lines}\n\n{reply}", ignored(&first.reading)),
+        )
+    };
+    Some(ending.into())
+}

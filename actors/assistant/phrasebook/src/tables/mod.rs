@@ -1,0 +1,287 @@
+//! The one translator from questions about rows to SQL, for documents, databases and CSV files.
+//!
+//! # Layout
+//! Each uses only those before it.
+//! - [`schema`]: sources, tables and their names; [`conditions`]: the rows that words select; [`answers`]: results in words
+//! - [`figures`]: lists, counts, sums and extremes; `recipes`: questions about special kinds of tables
+//! - `documents`, [`sources`]: where tables are
+//! - here: which table answers
+
+pub mod answers;
+pub mod conditions;
+mod documents;
+pub mod figures;
+mod recipes;
+pub mod schema;
+pub mod sources;
+
+use troupe_protocol::document::DocumentId;
+use troupe_protocol::text::escape_markdown;
+use troupe_words::thesaurus;
+
+use answers::{Attempt, Finding, Last, SUBJECT};
+use conditions::Hints;
+use schema::names::{self, FORMS};
+use schema::{Miss, Table};
+
+use crate::asking::{Ask, Outcome};
+use crate::english;
+
+/// Longest question, in words.
+const WORDS_MAX: usize = 40;
+/// Tables that are surveyed for one question.
+const TABLES_MAX: usize = 24;
+/// Other tables whose result an answer names.
+const OTHERS_MAX: usize = 2;
+
+pub async fn answer(ask: &Ask<'_>) -> Option<Outcome> {
+    let last: Option<Last> = ask.memo.own(SUBJECT);
+    if let Some(last) = last.filter(|_| FORMS.longest("follow_up", &ask.sentence, 0).is_some()) {
+        return follow_up(ask, last).await;
+    }
+    if !(1..=WORDS_MAX).contains(&ask.sentence.words.len()) {
+        return None;
+    }
+    if !ask.attachments().is_empty() {
+        let outcome = among(ask, attached(ask).await).await;
+        if outcome.is_some() || ask.has_new_attachments() {
+            return outcome;
+        }
+    }
+    let (tables, unread) = elsewhere(ask).await;
+    among(ask, tables)
+        .await
+        .or(unread.filter(|_| asks_for_figure(ask)))
+}
+
+/// The same for the tables of these documents alone. It must not call `search_documents`, which calls this.
+pub async fn in_documents(ask: &Ask<'_>, documents: &[DocumentId]) -> Option<Outcome> {
+    let ids: Vec<String> = documents.iter().map(ToString::to_string).collect();
+    if ids.is_empty() || ask.sentence.words.len() > WORDS_MAX {
+        return None;
+    }
+    among(ask, documents::tables(ask, &ids, TABLES_MAX).await.ok()?).await
+}
+
+/// The search of the texts reports an attachment that cannot be read.
+async fn attached<'a>(ask: &Ask<'a>) -> Vec<Table<'a>> {
+    let ids: Vec<String> = ask.attachments().iter().map(|file| file.id.to_string()).collect();
+    if ids.is_empty() {
+        return Vec::new();
+    }
+    let mut tables = documents::tables(ask, &ids, TABLES_MAX).await.unwrap_or_default();
+    if let [only] = tables.as_mut_slice() {
+        only.is_alone = true;
+    }
+    tables
+}
+
+/// The tables on servers and in documents, and the answer for a source that cannot be read.
+async fn elsewhere<'a>(ask: &'a Ask<'a>) -> (Vec<Table<'a>>, Option<Outcome>) {
+    let (mut tables, mut unread) = (Vec::new(), None);
+    for found in [
+        Box::pin(sources::tables(ask)).await,
+        documents::tables(ask, &[], TABLES_MAX).await,
+    ] {
+        match found {
+            Ok(found) => tables.extend(found),
+            Err(error) => unread = Some(error.into()),
+        }
+    }
+    (tables, unread)
+}
+
+fn asks_for_figure(ask: &Ask<'_>) -> bool {
+    let mut tags = (0..ask.sentence.words.len()).filter_map(|at| FORMS.entry("word", &ask.sentence, at));
+    tags.any(|(tag, _)| {
+        matches!(
+            tag,
+            "count" | "sum" | "avg" | "median" | "max" | "min" | "most" | "least"
+        )
+    })
+}
+
+/// The answer of the table that fits best.
+pub async fn among(ask: &Ask<'_>, mut tables: Vec<Table<'_>>) -> Option<Outcome> {
+    tables.sort_by_key(|table| !table.is_named);
+    tables.truncate(TABLES_MAX);
+    let (mut found, mut refusal) = (Vec::new(), None);
+    for table in &mut tables {
+        if let Err(unread) = table.survey(&ask.sentence).await {
+            refusal = refusal.or((table.is_named || table.is_alone).then(|| unread.into()));
+            table.columns.clear();
+        }
+    }
+    tables.retain(|table| !table.columns.is_empty());
+    for table in &tables {
+        match Box::pin(in_any_words(ask, table, &tables)).await {
+            Ok(finding) => found.push((table, finding.or_withheld())),
+            Err(Miss::Unfit) => {}
+            Err(Miss::Unread(unread)) => refusal = Some(unread.into()),
+            Err(Miss::Unclear(reason)) => {
+                let text = format!(
+                    "I computed nothing from {}. {reason}",
+                    escape_markdown(&table.origin)
+                );
+                refusal = refusal.or(Some(Outcome::declined(text)));
+            }
+        }
+    }
+    // Of equal tables, a source lists the simplest first.
+    found.sort_by_key(|(_, finding)| -finding.fit);
+    let Some(((table, best), others)) = found.split_first() else {
+        let named = tables.iter().find(|table| table.is_named && asks_for_figure(ask));
+        // A row of a spreadsheet without stock does not say what is left.
+        let lacks_column = ask.has_new_attachments() && !recipes::implied(&ask.sentence).is_empty();
+        let sheet = |table: &&Table<'_>| lacks_column && is_only_sheet(table);
+        let named = named.or(tables.iter().find(sheet));
+        let too_hard = |table: &Table<'_>| {
+            let (origin, offer) = (escape_markdown(&table.origin), offer(table));
+            format!(
+                "This question about {origin} is too hard for me: I did not understand all of its words. {offer}"
+            )
+        };
+        return refusal.or(named.map(|table| Outcome::declined(too_hard(table))));
+    };
+    let is_rival = |(other, finding): &&(&Table<'_>, Finding)| {
+        finding.fit == best.fit && other.origin != table.origin && finding.text != best.text
+    };
+    let others: Vec<_> = others
+        .iter()
+        .filter(is_rival)
+        .take(OTHERS_MAX)
+        .map(|(table, finding)| (table.origin.as_str(), finding))
+        .collect();
+    Some(remembered(best.clone(), ask.sentence.whole()).cited(&table.origin, &others))
+}
+
+fn is_only_sheet(table: &Table<'_>) -> bool {
+    let mut formats = names::list("format").into_iter();
+    table.is_alone && formats.any(|end| names::has(&table.title, end))
+}
+
+/// What can be asked about a table.
+fn offer(table: &Table<'_>) -> String {
+    let columns = table.visible().take(answers::COLUMNS_MAX);
+    let columns: Vec<String> = columns.map(|(_, column)| column.said()).collect();
+    let figures = "a sum, an average, a count, or the largest or smallest value";
+    format!("To get {figures}, name a column: {}.", columns.join(", "))
+}
+
+/// The same for the attached spreadsheet, if there is one.
+pub async fn offer_for_attachment(ask: &Ask<'_>) -> Option<String> {
+    let tables = attached(ask).await;
+    tables.first().filter(|table| is_only_sheet(table)).map(offer)
+}
+
+fn remembered(mut finding: Finding, question: &str) -> Finding {
+    if let Some(last) = finding.memo.own::<Last>(SUBJECT) {
+        finding.memo.keep(
+            SUBJECT,
+            &Last {
+                question: question.to_owned(),
+                ..last
+            },
+        );
+    }
+    finding
+}
+
+/// Tries the question as it is, and then with the table's own words for synonyms and misspelled names.
+async fn in_any_words(ask: &Ask<'_>, table: &Table<'_>, tables: &[Table<'_>]) -> Attempt {
+    let question = ask.sentence.whole();
+    let plain = attempt(ask, table, tables).await;
+    if !matches!(plain, Err(Miss::Unfit)) {
+        return plain;
+    }
+    let values = || {
+        table
+            .visible()
+            .flat_map(|(_, column)| &column.values)
+            .map(String::as_str)
+    };
+    let unknown: Vec<_> = english::names::in_question(question);
+    let respelled = english::names::respelled(question, &unknown, values());
+    let text = respelled
+        .as_ref()
+        .map_or(question, |respelled| &respelled.question);
+    let translated = thesaurus::translated(text, &names::vocabulary(table));
+    let mut texts = vec![text, &translated];
+    texts.dedup();
+    for word in names::list("exact") {
+        texts.retain(|text| names::has(text, word) || !names::has(question, word));
+    }
+    for text in texts.into_iter().filter(|text| *text != question) {
+        if let Ok(mut finding) = attempt(&ask.with(text), table, tables).await {
+            finding.text.extend(
+                respelled
+                    .iter()
+                    .flat_map(|respelled| &respelled.note)
+                    .map(|note| format!("\n\n{}", escape_markdown(note))),
+            );
+            finding.fit -= 2;
+            return Ok(finding);
+        }
+    }
+    plain
+}
+
+async fn attempt(ask: &Ask<'_>, table: &Table<'_>, tables: &[Table<'_>]) -> Attempt {
+    let (attempt, sentence) = (Box::pin(recipes::answer(ask, table, tables)).await, &ask.sentence);
+    if !matches!(attempt, Err(Miss::Unfit)) {
+        return attempt;
+    }
+    // What needs a recipe without "not" needs one with it: "not overdue" is not "paid".
+    let length = sentence.words.len();
+    for at in 0..length {
+        if let Some(("not", end)) = FORMS.entry("word", sentence, at)
+            && let rest = ask.with(&[sentence.written(0..at), sentence.written(end..length)].join(" "))
+            && Box::pin(recipes::answer(&rest, table, tables)).await.is_ok()
+        {
+            return Err(Miss::Unclear("I cannot apply the negation.".to_owned()));
+        }
+    }
+    Box::pin(figures::answer(table, sentence, &Hints::default())).await
+}
+
+/// A question about the rows of the last answer.
+async fn follow_up(ask: &Ask<'_>, last: Last) -> Option<Outcome> {
+    let before = ask.with(&last.question);
+    let is_it = |table: &Table<'_>| table.origin == last.origin;
+    let mut tables: Vec<Table<'_>> = attached(&before).await;
+    if !tables.iter().any(is_it) {
+        let unread;
+        (tables, unread) = elsewhere(&before).await;
+        if !tables.iter().any(is_it) {
+            return unread;
+        }
+    }
+    tables.sort_by_key(|table| table.from != last.from);
+    let mut table = Table {
+        from: last.from.clone(),
+        columns: last.columns.clone(),
+        is_alone: true,
+        ..tables.into_iter().find(is_it)?
+    };
+    if let Err(unread) = table.survey(&ask.sentence).await {
+        return Some(unread.into());
+    }
+    let taken = (0..ask.sentence.words.len())
+        .take(2)
+        .filter(|at| matches!(&*ask.sentence.words[*at].lower, "and" | "only"));
+    let taken = taken.map(|at| at..at + 1).chain(std::iter::once(0..0)).collect();
+    let hints = Hints {
+        taken,
+        conditions: last.conditions,
+        ..Hints::default()
+    };
+    match Box::pin(figures::answer(&table, &ask.sentence, &hints)).await {
+        Ok(finding) => Some(remembered(finding.or_withheld(), &last.question).cited(&table.origin, &[])),
+        Err(Miss::Unread(unread)) => Some(unread.into()),
+        Err(Miss::Unclear(reason)) => Some(Outcome::declined(reason)),
+        Err(Miss::Unfit) => Some(Outcome::declined(format!(
+            "I did not understand this question about the last rows of {}.",
+            escape_markdown(&table.origin)
+        ))),
+    }
+}

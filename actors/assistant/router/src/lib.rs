@@ -1,0 +1,408 @@
+//! From a question to the tools that match it: the index, the ranking, and the actor that keeps the index following the
+//! registry.
+//!
+//! State is **cached**: the index is built from what live servers say, the vectors from their texts; both are kept for all
+//! nodes and the next start, can be lost, and are built again. The actor owns them; searching reads what it last published
+//! and waits for no actor.
+//!
+//! # Layout
+//! - [`index`]: what is known of the tools, and the signals of each for a question. Pure
+//! - [`selection`]: fusion, confidence, decision. Pure
+//! - [`state`]: what happens when servers come, go and change. Pure
+//! - [`sources`]: where servers and tools are learned from; [`node_servers`]: the node's own
+//! - [`storage`]: the replicated tools and vectors; `recall`: how the actor reads and writes them; `embedding`: computes missing
+//!   vectors
+//! - `accounts`: the private index of each person with accounts at servers
+//! - [`outcomes`]: what came of calls; [`tool_prior`]: that, and how servers fare
+//! - [`messages`]: the actor's messages, and the handle
+//! - [`bench`]: `troupe bench routing`
+//! - here: the actor
+
+mod accounts;
+pub mod bench;
+mod embedding;
+pub mod index;
+pub mod messages;
+pub mod node_servers;
+pub mod outcomes;
+mod recall;
+pub mod responder;
+pub mod selection;
+pub mod sources;
+pub mod state;
+pub mod storage;
+pub mod tool_prior;
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU32, Ordering};
+use std::time::Duration;
+
+use arc_swap::ArcSwap;
+use futures::{FutureExt, StreamExt};
+use serde_json::json;
+use tokio::sync::Semaphore;
+use troupe_protocol::id::ActorPath;
+use troupe_protocol::retry::Backoff;
+use troupe_protocol::server::ServerName;
+
+pub use messages::{RouterHandle, RouterMessage, ToolLens, ToolPolicy, ToolPriorFn};
+pub use node_servers::NodeServers;
+pub use sources::ToolSource;
+pub use storage::{KeptTools, RouterStorage, WorkShare};
+
+use embedding::{Embedded, Embedding};
+use messages::RouterContext;
+use sources::ToolChange;
+use state::{Effect, Recall, RouterState};
+use troupe_multimodal::embedding::Embedder;
+use troupe_providers::connected::ConnectedModels;
+use troupe_runtime::{Actor, ActorError, ChildSpec, Context, Deadline, Mailbox, SendError, System};
+use troupe_store::{Store, TreeFeed};
+use troupe_tools::document::ToolDocument;
+
+/// Opens the trees of this family, for the list of all trees.
+pub fn open_trees(store: &Store) {
+    storage::KeptTools::new(store);
+    storage::KeptVectors::new(store, Arc::from(""));
+    outcomes::open_tree(store);
+}
+
+/// Messages that wait for the router.
+const MAILBOX_MESSAGES_MAX: u32 = 1_024;
+/// How long reading one server's tools may take, its start included.
+const READ_TOOLS_WITHIN: Duration = Duration::from_secs(30);
+/// Pauses after failures to read them.
+const READ_BACKOFF: Backoff = Backoff {
+    first: Duration::from_secs(2),
+    max: Duration::from_secs(120),
+};
+/// Changes that come within this time are published together.
+const PUBLISH_AFTER: Duration = Duration::from_millis(50);
+/// Changes of servers that come within this time are looked at together: after a start they come by the thousand.
+const GATHER_TIME: Duration = Duration::from_millis(20);
+/// Most changes of servers that are processed together.
+const CHANGES_TOGETHER_MAX: usize = 4_096;
+/// Servers whose tools are read at the same time.
+const READS_AT_ONCE_MAX: usize = 32;
+/// The pause before a message is sent again to a full mailbox.
+const TELL_AGAIN_AFTER: Duration = Duration::from_millis(20);
+
+/// What the router needs.
+#[derive(Clone)]
+pub struct RouterServices {
+    /// Where servers and tools are learned from.
+    pub servers: Arc<dyn ToolSource>,
+    pub embedder: Embedder,
+    /// What all nodes remember; without it tools are read and vectors computed again after each start.
+    pub kept: Option<RouterStorage>,
+    pub language_models: Arc<ConnectedModels>,
+    /// Who may use what.
+    pub policy: ToolPolicy,
+    /// What speaks for a tool besides the question.
+    pub tool_prior: ToolPriorFn,
+}
+
+impl RouterHandle {
+    /// The router at `path`, and its handle, before the start.
+    pub fn build(system: &System, path: ActorPath, services: RouterServices) -> (Self, ChildSpec) {
+        let mailbox = Mailbox::new(system, path, MAILBOX_MESSAGES_MAX);
+        let state = RouterState::new([troupe_tools::builtin::document()], services.servers.capacity());
+        let shared = Arc::new(RouterContext {
+            index: ArcSwap::from_pointee(state.build()),
+            embedder: services.embedder.clone(),
+            language_models: Arc::clone(&services.language_models),
+            policy: Arc::clone(&services.policy),
+            tool_prior: Arc::clone(&services.tool_prior),
+            servers: Arc::clone(&services.servers),
+            servers_unread: AtomicU32::new(0),
+            personal: accounts::PersonalIndexes::default(),
+            mailbox: mailbox.clone(),
+        });
+        let of_actor = Arc::clone(&shared);
+        let spec = ChildSpec::actor(mailbox, move || {
+            Router::new(services.clone(), Arc::clone(&of_actor))
+        });
+        let handle = Self {
+            shared,
+            personal: None,
+            lens: None,
+        };
+        (handle, spec)
+    }
+}
+
+/// Keeps the index following the servers.
+struct Router {
+    services: RouterServices,
+    shared: Arc<RouterContext>,
+    state: RouterState,
+    publish_is_due: bool,
+    /// Whether more than the vectors has changed since the last build began.
+    words_changed: bool,
+    is_building: bool,
+    build_again: bool,
+    is_embedding: bool,
+    embed_again: bool,
+    /// Limits the number of servers whose tools are read at the same time.
+    reads: Arc<Semaphore>,
+    /// The changes of stored tools.
+    feed: Option<TreeFeed>,
+    is_recalling: bool,
+    /// Servers to look up after the current lookup.
+    to_recall: Recall,
+    is_keeping: bool,
+    /// Tools to store after the current write.
+    to_keep: BTreeMap<ServerName, Vec<Arc<ToolDocument>>>,
+}
+
+impl Router {
+    fn new(services: RouterServices, shared: Arc<RouterContext>) -> Self {
+        let state = RouterState::new([troupe_tools::builtin::document()], services.servers.capacity());
+        Self {
+            services,
+            shared,
+            state,
+            publish_is_due: false,
+            // After a restart the router's catalog differs from the published index.
+            words_changed: true,
+            is_building: false,
+            build_again: false,
+            is_embedding: false,
+            embed_again: false,
+            reads: Arc::new(Semaphore::new(READS_AT_ONCE_MAX)),
+            feed: None,
+            is_recalling: false,
+            to_recall: Recall::new(),
+            is_keeping: false,
+            to_keep: BTreeMap::new(),
+        }
+    }
+
+    /// Builds the index; what changes meanwhile is in the next one.
+    fn build(&mut self, ctx: &Context<Self>) {
+        if std::mem::replace(&mut self.is_building, true) {
+            self.build_again = true;
+            return;
+        }
+        let (catalog, vectors) = self.state.sources();
+        let words_changed = std::mem::take(&mut self.words_changed);
+        let published = self.shared.index.load_full();
+        // Thousands of tools take tens of milliseconds: not on the threads that everything else runs on.
+        work(ctx, "build index", async move {
+            let built = tokio::task::spawn_blocking(move || {
+                if words_changed {
+                    catalog.build(&vectors)
+                } else {
+                    published.with_vectors(&vectors)
+                }
+            });
+            let built = built.await.map(Arc::new).map_err(|error| error.to_string());
+            move || RouterMessage::Built(built.clone())
+        });
+    }
+
+    fn changed(&mut self, changes: Vec<ToolChange>, ctx: &Context<Self>) -> Vec<Effect> {
+        let mut effects = Vec::new();
+        if changes.contains(&ToolChange::Servers) {
+            effects.extend(self.state.live(self.services.servers.live()));
+            self.tell_progress();
+        }
+        for change in changes {
+            match change {
+                ToolChange::Servers => {}
+                ToolChange::Tools(server) => effects.extend(self.state.tools_changed(&server)),
+                ToolChange::Removed(server) => self.forget(server, ctx),
+            }
+        }
+        effects
+    }
+
+    fn tell_progress(&self) {
+        let unread = u32::try_from(self.state.unread_count()).unwrap_or(u32::MAX);
+        self.shared.servers_unread.store(unread, Ordering::Relaxed);
+    }
+
+    fn perform(&mut self, effects: Vec<Effect>, ctx: &Context<Self>) {
+        for effect in effects {
+            match effect {
+                Effect::Publish | Effect::PublishVectors => {
+                    self.words_changed |= effect == Effect::Publish;
+                    if !std::mem::replace(&mut self.publish_is_due, true) {
+                        ctx.send_after(PUBLISH_AFTER, RouterMessage::PublishDue);
+                    }
+                }
+                Effect::ReadTools { server, failures } => {
+                    let (servers, reads) = (Arc::clone(&self.services.servers), Arc::clone(&self.reads));
+                    work(ctx, "read tools", async move {
+                        if let Some(retries) = failures.checked_sub(1) {
+                            tokio::time::sleep(READ_BACKOFF.pause(retries, fastrand::f64())).await;
+                        }
+                        let _turn = reads.acquire_owned().await; // never closed
+                        let outcome = servers.tools(&server, Deadline::within(READ_TOOLS_WITHIN)).await;
+                        move || RouterMessage::ToolsRead(server.clone(), outcome.clone())
+                    });
+                }
+                Effect::Recall(servers) => {
+                    self.to_recall.extend(servers);
+                    self.recall(ctx);
+                }
+                Effect::Keep(server, tools) => {
+                    self.to_keep.insert(server, tools);
+                    self.keep(ctx);
+                }
+                Effect::Embed => self.embed(ctx),
+            }
+        }
+    }
+
+    /// Computes the vectors that are missing. One run at a time: what comes meanwhile is found by the next.
+    fn embed(&mut self, ctx: &Context<Self>) {
+        if std::mem::replace(&mut self.is_embedding, true) {
+            self.embed_again = true;
+            return;
+        }
+        let mailbox = ctx.mailbox().clone();
+        let embedding = Embedding {
+            embedder: self.services.embedder.clone(),
+            kept: self.services.kept.clone(),
+            hand_over: move |vectors: Embedded| {
+                let mailbox = mailbox.clone();
+                async move { tell(&mailbox, || RouterMessage::Embedded(vectors.clone())).await }.boxed()
+            },
+        };
+        let (catalog, vectors) = self.state.sources();
+        work(ctx, "embed tools", async move {
+            embedding.run(catalog, vectors).await;
+            || RouterMessage::EmbeddingEnded
+        });
+    }
+}
+
+/// Runs work in the background and sends its result to the actor, waiting while the mailbox is full.
+fn work<News>(ctx: &Context<Router>, name: &'static str, work: impl Future<Output = News> + Send + 'static)
+where
+    News: Fn() -> RouterMessage + Send + Sync + 'static,
+{
+    let mailbox = ctx.mailbox().clone();
+    ctx.spawn(name, async move { tell(&mailbox, work.await).await });
+}
+
+async fn tell(mailbox: &Mailbox<RouterMessage>, news: impl Fn() -> RouterMessage + Send + Sync) {
+    while let Err(SendError::Overloaded { .. }) = mailbox.tell(news()) {
+        tokio::time::sleep(TELL_AGAIN_AFTER).await;
+    }
+}
+
+impl Actor for Router {
+    type Message = RouterMessage;
+    const KIND: &'static str = "router";
+
+    async fn started(&mut self, ctx: &Context<Self>) -> Result<(), ActorError> {
+        let mut changes = self.services.servers.changes().ready_chunks(CHANGES_TOGETHER_MAX);
+        let mailbox = ctx.mailbox().clone();
+        ctx.spawn("follow servers", async move {
+            while let Some(changes) = changes.next().await {
+                tell(&mailbox, || RouterMessage::Changed(changes.clone())).await;
+                tokio::time::sleep(GATHER_TIME).await;
+            }
+        });
+        let mut ready = self.services.embedder.ready();
+        let mailbox = ctx.mailbox().clone();
+        ctx.spawn("await model", async move {
+            while ready.next().await.is_some() {
+                tell(&mailbox, || RouterMessage::ModelReady).await;
+            }
+        });
+        self.follow_kept(ctx);
+        let effects = self.changed(vec![ToolChange::Servers], ctx);
+        self.perform(effects, ctx);
+        Ok(())
+    }
+
+    async fn handle(&mut self, message: RouterMessage, ctx: &Context<Self>) -> Result<(), ActorError> {
+        let effects = match message {
+            RouterMessage::Changed(changes) => self.changed(changes, ctx),
+            RouterMessage::KeptChanged => {
+                let change = self.feed.as_mut().and_then(TreeFeed::drain);
+                match (&self.services.kept, change) {
+                    (Some(kept), Some(change)) => self.state.kept_changed(kept.tools.servers_of(change)),
+                    _ => Vec::new(),
+                }
+            }
+            RouterMessage::Recalled(catalog) => {
+                self.is_recalling = false;
+                let effects = catalog.map(|catalog| self.state.recalled(catalog));
+                self.recall(ctx);
+                effects.unwrap_or_default()
+            }
+            RouterMessage::KeepingEnded(left) => {
+                self.is_keeping = false;
+                for (server, tools) in left {
+                    self.to_keep.entry(server).or_insert(tools);
+                }
+                self.keep(ctx);
+                Vec::new()
+            }
+            RouterMessage::ToolsRead(server, outcome) => self.state.tools_read(
+                &server,
+                outcome
+                    .as_ref()
+                    .map(|tools| tools.as_slice())
+                    .map_err(Clone::clone),
+            ),
+            RouterMessage::Sources(reply) => {
+                reply.send(self.state.sources());
+                Vec::new()
+            }
+            RouterMessage::ModelReady => self.state.model_ready(),
+            RouterMessage::Embedded(vectors) => self.state.embedded(vectors),
+            RouterMessage::EmbeddingEnded => {
+                self.is_embedding = false;
+                if std::mem::take(&mut self.embed_again) {
+                    self.state.model_ready()
+                } else {
+                    Vec::new()
+                }
+            }
+            RouterMessage::PublishDue => {
+                self.publish_is_due = false;
+                self.tell_progress();
+                self.build(ctx);
+                Vec::new()
+            }
+            RouterMessage::Built(built) => {
+                self.is_building = false;
+                self.shared.index.store(built.map_err(ActorError::new)?);
+                if std::mem::take(&mut self.build_again) {
+                    self.build(ctx);
+                }
+                Vec::new()
+            }
+        };
+        self.perform(effects, ctx);
+        Ok(())
+    }
+
+    fn snapshot(&self) -> serde_json::Value {
+        let unreadable: Vec<_> = self
+            .state
+            .unreadable()
+            .map(|(name, reason)| json!({"server": name, "reason": reason}))
+            .collect();
+        json!({
+            "servers": self.state.servers_count(),
+            "servers_unread": self.state.unread_count(),
+            "writes_waiting": self.to_keep.len() + usize::from(self.is_keeping),
+            "tools": self.state.tools_count(),
+            "vectors": self.state.vectors_count(),
+            "model": self.services.embedder.status().state,
+            "planner": self.services.language_models.planner(),
+            "endpoint": self.services.language_models.all().all.first().map(|client| client.totals()),
+            "unreadable": unreadable,
+        })
+    }
+}
+
+#[cfg(test)]
+mod tests;
