@@ -16,6 +16,7 @@ use crate::jsonrpc::edit;
 
 pub mod arguments;
 pub mod extensions;
+pub mod frame;
 pub mod header;
 mod log_level;
 pub mod names;

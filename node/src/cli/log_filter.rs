@@ -87,6 +87,34 @@ const MOVED_MODULES: &[(&str, &str)] = &[
     ("troupe_language_model", "troupe_provider_registry"),
     ("troupe_llm", "troupe_embedded_llm"),
     ("troupe_models", "troupe_multimodal"),
+    (
+        "troupe_connections::upstream::credentials::oauth",
+        "troupe_logins",
+    ),
+    (
+        "troupe_connections::upstream::lifecycle::orphans",
+        "troupe_processes::orphans",
+    ),
+    (
+        "troupe_connections::upstream::transport::stdio::server_files",
+        "troupe_processes::server_files",
+    ),
+    (
+        "troupe_connections::upstream::transport::stdio::bundle",
+        "troupe_packages::bundle",
+    ),
+    (
+        "troupe_connections::upstream::transport::stdio::installations",
+        "troupe_packages::installations",
+    ),
+    (
+        "troupe_connections::upstream::transport::stdio::package_locks",
+        "troupe_packages::package_locks",
+    ),
+    (
+        "troupe_connections::upstream::transport::stdio::sandboxed::installed",
+        "troupe_packages::installed",
+    ),
 ];
 
 /// The filter for this text of the settings.

@@ -39,8 +39,8 @@ use troupe_client::mcp_clients::{client_config, connect};
 use troupe_client::output::Output;
 use troupe_client::servers::{account, catalog, secret, server, setup, tool, virtual_server};
 use troupe_client::{Target, unknown_names};
-use troupe_connections::upstream::orphans;
 use troupe_documents::parser_process;
+use troupe_processes::orphans;
 
 use crate::bench::{self, BenchCommand};
 use readers::NodeReaders;

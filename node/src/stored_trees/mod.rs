@@ -35,7 +35,7 @@ pub fn open(store: &Store) -> Result<(), StoreError> {
     audit::open_trees(store)?;
     troupe_catalog::open_trees(store);
     troupe_cluster::open_trees(store)?;
-    troupe_connections::upstream::open_trees(store);
+    troupe_packages::package_locks::open_trees(store);
     troupe_connections::upstream::StoredLists::open_tree(store);
     troupe_connections::upstream::StoredSessions::open_tree(store);
     troupe_conversation::storage::ConversationTrees::open(store)?;

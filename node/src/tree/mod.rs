@@ -41,8 +41,8 @@ use troupe_blobs::BlobService;
 use troupe_cluster::StartedCluster;
 use troupe_cluster::identity::NodeRecord;
 use troupe_cluster::log::LogHandle;
-use troupe_connections::upstream::orphans;
 use troupe_identity::access::{self, FirstStart};
+use troupe_processes::orphans;
 use troupe_protocol::{cluster::NodeName, observe::ExitReason};
 use troupe_runtime::{
     ActorPath, ChildSpec, Deadline, Root, Strategy, SupervisorHandle, SupervisorSpec, System, SystemConfig,

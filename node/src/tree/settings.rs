@@ -10,16 +10,18 @@ use troupe_cluster::identity::{JoinSecretSource, JoinSecrets};
 use troupe_config::AutoSwitch;
 use troupe_config::{ClusterConfig, Config, ConfigError, OauthConfig, read_key_file, read_secret_file};
 use troupe_connections::health::HealthSettings;
-use troupe_connections::upstream::orphans::OrphanGuard;
-use troupe_connections::upstream::{
-    Installations, PackageLocks, ProcessLimits, ServerFiles, ServerSource, StoredLists, StoredSessions,
-    TokenExchange, UpstreamSettings,
-};
+use troupe_connections::upstream::{StoredLists, StoredSessions, TokenExchange, UpstreamSettings};
 use troupe_conversation::{ApprovalPolicy, ConversationSettings, TurnLimits};
 use troupe_edge_api::rest::access::accounts::CALLBACK_PATH;
 use troupe_identity::issuer::{IssuerSettings, OwnClient, Provider};
+use troupe_outbound::sources::ServerSource;
+use troupe_packages::installations::Installations;
+use troupe_packages::package_locks::PackageLocks;
 use troupe_policy::PolicyHandle;
 use troupe_policy::kept::KeptSettings;
+use troupe_processes::orphans::OrphanGuard;
+use troupe_processes::process::ProcessLimits;
+use troupe_processes::server_files::ServerFiles;
 use troupe_runtime::Intensity;
 use troupe_sandbox::{Launcher, OWN_PROGRAM};
 use troupe_secrets::vault::{ClusterKey, KeySource};

@@ -6,7 +6,7 @@ use futures::{StreamExt, future::BoxFuture, stream::BoxStream};
 use secrecy::SecretString;
 use tokio_stream::wrappers::BroadcastStream;
 use troupe_adapters::openapi::{DocumentError, Documents};
-use troupe_connections::upstream::{
+use troupe_outbound::sources::{
     RegisteredServer, SecretChange, SecretFailure, SecretSource, ServerChange, ServerSource,
 };
 use troupe_outbound::{ConnectOptions, EraPolicy, KeptFiles};

@@ -198,7 +198,14 @@ fn texts_use_standard_terms() {
     let mut sources = Vec::new();
     for folder in [
         "actors/access",
-        "actors/assistant/conversation/src",
+        "actors/assistant/builtin",
+        "actors/assistant/conversation",
+        "actors/assistant/documents",
+        "actors/assistant/glazyr",
+        "actors/assistant/router",
+        "actors/assistant/tool_calls",
+        "actors/assistant/tools",
+        "actors/assistant/words",
         "actors/calls",
         "actors/certificates",
         "actors/cluster/src",

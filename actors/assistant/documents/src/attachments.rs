@@ -1,5 +1,7 @@
 //! What conversations need of documents: reading attached ones, and storing the files of results.
 
+use std::collections::HashSet;
+
 use bytes::Bytes;
 use futures::future::BoxFuture;
 use troupe_protocol::access::Principal;

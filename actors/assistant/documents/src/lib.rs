@@ -78,7 +78,7 @@ pub use result_tables::{CsvFile, ResultTables};
 pub use troupe_reading::sql::names::quoted as quoted_sql_name;
 pub use troupe_reading::sql::query::{QueryError, Rows};
 pub use upload::NewDocument;
-pub(crate) use upload::file_name;
+pub use upload::file_name;
 pub use work::ReadPicture;
 
 use handle::DocumentsContext;

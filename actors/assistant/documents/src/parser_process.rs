@@ -26,7 +26,7 @@ const PART_WITHIN: Duration = Duration::from_secs(120);
 /// Memory limit of the process, in bytes.
 const MEMORY_BYTES_MAX: u64 = 1024 * 1024 * 1024;
 /// Makes the allocator reserve memory in small portions (in KiB): reserved memory counts towards the limit.
-pub(crate) const RESERVE: (&str, &str) = ("MIMALLOC_ARENA_RESERVE", "32768");
+pub const RESERVE: (&str, &str) = ("MIMALLOC_ARENA_RESERVE", "32768");
 /// Limit on processor time, in seconds; it also ends a process whose node has failed.
 const WORK_SECONDS_MAX: u64 = 1_800;
 /// Readers recurse into nested content.
@@ -239,7 +239,7 @@ fn serve(job: &Job, mut file: impl Read, mut give: impl FnMut(Frame) -> io::Resu
 }
 
 /// Limits the further memory and the processor time of this process.
-pub(crate) fn limit_process(memory_bytes_max: u64, work_seconds_max: u64) {
+pub fn limit_process(memory_bytes_max: u64, work_seconds_max: u64) {
     #[cfg(unix)]
     {
         use rustix::process::{Resource, Rlimit, setrlimit};

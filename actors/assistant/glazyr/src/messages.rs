@@ -258,7 +258,7 @@ impl GlazyrHandle {
     }
 
     /// The content of that picture, from whichever node has it.
-    pub(crate) async fn content_of(
+    pub async fn content_of(
         &self,
         frame: &ScreenFrame,
         principal: &Principal,

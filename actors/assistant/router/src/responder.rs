@@ -217,14 +217,14 @@ pub struct PlannedCall {
     pub question: Option<String>,
     /// Something people should see.
     pub note: Option<String>,
-    pub(crate) safe_to_repeat: bool,
-    pub(crate) may_change: bool,
+    pub safe_to_repeat: bool,
+    pub may_change: bool,
     /// Set by the loop.
-    pub(crate) approval: Approval,
-    pub(crate) is_asked_each_time: bool,
-    pub(crate) after: Option<EarlierRead>,
-    pub(crate) has_untyped_url: bool,
-    pub(crate) replaces: Option<ReplacedText>,
+    pub approval: Approval,
+    pub is_asked_each_time: bool,
+    pub after: Option<EarlierRead>,
+    pub has_untyped_url: bool,
+    pub replaces: Option<ReplacedText>,
 }
 
 impl PlannedCall {
@@ -245,7 +245,7 @@ impl PlannedCall {
     }
 
     /// As it is stored and shown while it waits.
-    pub(crate) fn proposed(&self) -> ProposedCall {
+    pub fn proposed(&self) -> ProposedCall {
         ProposedCall {
             server: self.route.server.clone(),
             tool: self.route.tool.clone(),

@@ -28,7 +28,7 @@ use url::Url;
 use super::{CallFailure, failure, long};
 
 /// Largest form, and largest reply, in bytes of JSON.
-pub(crate) const FORM_BYTES_MAX: usize = 64 * 1024;
+pub const FORM_BYTES_MAX: usize = 64 * 1024;
 
 /// Shows a form to the user and returns the reply, if there is one. Dropping the future closes the form.
 pub type FormAsker = Arc<dyn Fn(CallForm) -> BoxFuture<'static, Option<FormReply>> + Send + Sync>;

@@ -1,7 +1,7 @@
 //! Calling a tool on behalf of a person. A trait, so that tests of conversations need no server.
 
 mod forms;
-pub(crate) mod long;
+pub mod long;
 mod progress;
 
 use std::sync::Arc;
@@ -22,7 +22,7 @@ use troupe_protocol::server::{Audience, ServerName};
 use ulid::Ulid;
 
 use forms::CallWithForms;
-pub(crate) use forms::FORM_BYTES_MAX;
+pub use forms::FORM_BYTES_MAX;
 pub use forms::FormAsker;
 pub use progress::ProgressReport;
 use progress::{NOTIFICATIONS_MAX, reporting};
@@ -44,7 +44,7 @@ pub struct CallFailure {
 
 impl CallFailure {
     /// A failure before the tool ran, which would happen again.
-    pub(crate) fn not_done(code: Code, detail: impl Into<String>) -> Self {
+    pub fn not_done(code: Code, detail: impl Into<String>) -> Self {
         Self {
             problem: Problem::new(code, detail),
             may_have_had_effects: false,
@@ -53,7 +53,7 @@ impl CallFailure {
     }
 
     /// The outcome was lost with the node that waited for it.
-    pub(crate) fn interrupted() -> Self {
+    pub fn interrupted() -> Self {
         Self {
             may_have_had_effects: true,
             ..Self::not_done(Code::UpstreamDied, "the node stopped during the call")

@@ -27,7 +27,7 @@ const TRIES_MAX: u32 = 30;
 const TRY_AGAIN_AFTER: Duration = Duration::from_millis(500);
 
 /// The ID of the first round of a call, once the call's step exists.
-pub(crate) fn id_of(turn: &Turn, number: u32) -> Option<LongCallId> {
+pub fn id_of(turn: &Turn, number: u32) -> Option<LongCallId> {
     let started_at = turn.calls.get(number as usize)?.started_at?;
     // The low bits count the rounds.
     let random = turn.id.as_ulid().random() ^ (u128::from(number) << 32);
@@ -40,7 +40,7 @@ pub(super) fn next_round(id: LongCallId) -> LongCallId {
 }
 
 /// The last round of a call that has a record on this node.
-pub(crate) fn last_round(upstreams: &UpstreamsHandle, first: LongCallId) -> Option<LongCallId> {
+pub fn last_round(upstreams: &UpstreamsHandle, first: LongCallId) -> Option<LongCallId> {
     let rounds = std::iter::successors(Some(first), |id| Some(next_round(*id)));
     rounds
         .take(INPUT_ROUNDS_MAX)
@@ -50,7 +50,7 @@ pub(crate) fn last_round(upstreams: &UpstreamsHandle, first: LongCallId) -> Opti
 
 /// Waits for the outcome of a call that an earlier actor began. `None` if the call was certainly not sent and no node has
 /// its parameters: a request with its ID starts it.
-pub(crate) async fn rejoin(
+pub async fn rejoin(
     upstreams: &UpstreamsHandle,
     first: LongCallId,
     principal: &Principal,
@@ -104,7 +104,7 @@ async fn needs_request(upstreams: &UpstreamsHandle, id: LongCallId) -> bool {
 }
 
 /// Cancels a call. It takes several tries if the call's record is just being written, or the cluster has no leader.
-pub(crate) async fn cancel(upstreams: &UpstreamsHandle, first: LongCallId) {
+pub async fn cancel(upstreams: &UpstreamsHandle, first: LongCallId) {
     for _ in 0..TRIES_MAX {
         if let Some((id, kept)) = last_round(upstreams, first).zip(upstreams.gate().kept()) {
             match upstreams.cancel_long_call(id, None).await {

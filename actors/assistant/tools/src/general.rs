@@ -6,20 +6,20 @@
 use std::sync::{Arc, LazyLock};
 
 use serde_json::{Value, json};
-pub(crate) use troupe_protocol::mcp::names::{RUN_SCRIPT, WAIT};
+pub use troupe_protocol::mcp::names::{RUN_SCRIPT, WAIT};
 
 use super::builtin::tool_document;
 use crate::document::ToolDocument;
 
 /// Characters that are read when no length is named.
-pub(crate) const READ_CHARS_DEFAULT: usize = 20_000;
+pub const READ_CHARS_DEFAULT: usize = 20_000;
 const READ_CHARS_MAX: usize = 100_000;
 /// Turns that are found when no limit is named.
-pub(crate) const TURNS_DEFAULT: usize = 5;
+pub const TURNS_DEFAULT: usize = 5;
 
-pub(crate) const CREATE_FILE: &str = "create_file";
+pub const CREATE_FILE: &str = "create_file";
 /// Longest wait of one call.
-pub(crate) const WAIT_SECONDS_MAX: u64 = 600;
+pub const WAIT_SECONDS_MAX: u64 = 600;
 
 static TOOLS: LazyLock<Vec<Arc<ToolDocument>>> =
     LazyLock::new(|| descriptions().iter().map(tool_document).collect());
@@ -37,11 +37,11 @@ pub fn tool<'a>(server: &str, name: &str) -> Option<&'a Arc<ToolDocument>> {
 }
 
 /// Whether this is the tool that runs a script. In a conversation, the script itself changes nothing: each change is a call of its own.
-pub(crate) fn is_script(server: &str, tool: &str) -> bool {
+pub fn is_script(server: &str, tool: &str) -> bool {
     server == super::SERVER_NAME && tool == RUN_SCRIPT
 }
 
-pub(crate) fn is_wait(server: &str, tool: &str) -> bool {
+pub fn is_wait(server: &str, tool: &str) -> bool {
     server == super::SERVER_NAME && tool == WAIT
 }
 

@@ -12,7 +12,7 @@ pub mod form;
 pub mod general;
 pub mod results;
 pub mod schema;
-pub(crate) mod statements;
+pub mod statements;
 
 pub use builtin::SERVER_NAME;
 pub use document::ToolDocument;

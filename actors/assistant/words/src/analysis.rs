@@ -82,7 +82,7 @@ fn is_stop_word(word: &str) -> bool {
 }
 
 /// Turns runs of letters and digits into the terms of the index.
-pub(crate) struct Analyser(Stemmer);
+pub struct Analyser(Stemmer);
 
 impl Default for Analyser {
     fn default() -> Self {
@@ -168,7 +168,7 @@ fn is_ideographic(c: char) -> bool {
 }
 
 /// Runs of letters and digits, with where they begin.
-pub(crate) fn runs(text: &str) -> impl Iterator<Item = (usize, &str)> {
+pub fn runs(text: &str) -> impl Iterator<Item = (usize, &str)> {
     let begin_of = move |run: &str| run.as_ptr() as usize - text.as_ptr() as usize;
     text.split(|c: char| !c.is_alphanumeric())
         .filter(|run| !run.is_empty())
@@ -177,7 +177,7 @@ pub(crate) fn runs(text: &str) -> impl Iterator<Item = (usize, &str)> {
 
 /// Runs of letters or of digits; a run of letters is split where lower case meets upper case, and before the last
 /// capital of an abbreviation (`HTTPServer` → `HTTP`, `Server`).
-pub(crate) fn words(text: &str) -> impl Iterator<Item = &str> {
+pub fn words(text: &str) -> impl Iterator<Item = &str> {
     text.split(|c: char| !c.is_alphanumeric())
         .flat_map(split_run)
         .filter(|word| !word.is_empty())
@@ -205,7 +205,7 @@ fn split_run(run: &str) -> Vec<&str> {
     pieces
 }
 
-pub(crate) fn prefix(text: &str) -> &str {
+pub fn prefix(text: &str) -> &str {
     if text.len() <= TEXT_BYTES_MAX {
         return text;
     }

@@ -12,6 +12,7 @@ use secrecy::SecretString;
 use serde_json::value::to_raw_value;
 use serde_json::{Value, json};
 use tokio::time::Instant;
+use troupe_outbound::sources::{RegisteredServer, SecretFailure, SecretSource, ServerChange, ServerSource};
 use troupe_protocol::access::{Principal, SecretName, SecretTemplate};
 use troupe_protocol::id::ActorPath;
 use troupe_protocol::mcp::{ClientCapabilities, Era, ListKind, ToolDescriptor, names};

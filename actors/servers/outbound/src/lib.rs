@@ -4,6 +4,7 @@
 //! - [`http_client`]: HTTP clients; [`trust`]: certificates of single servers; [`caller_name`]: the caller's name in headers
 //! - `error`: why a request got no reply; [`programs`]: programs that start servers, and how to install them
 //! - `options`: the settings of a connection beside its transport; [`runner`]: the command lines of `npx` and `uvx`
+//! - [`sources`]: where settings and secrets come from; [`inline_secrets`]: secrets in URLs and command lines
 //! - `builtin`: servers for which the node itself answers; `local_call`: one call of such a server; `script_host`: the calls of a script
 
 mod builtin;
@@ -11,11 +12,13 @@ pub mod caller_name;
 mod error;
 pub mod http_client;
 pub mod http_error;
+pub mod inline_secrets;
 mod local_call;
 mod options;
 pub mod programs;
 pub mod runner;
 mod script_host;
+pub mod sources;
 pub mod trust;
 
 pub use builtin::{BuiltinError, BuiltinServer};

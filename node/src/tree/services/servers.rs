@@ -5,10 +5,10 @@ use std::sync::Arc;
 use troupe_adapters::openapi::Documents;
 use troupe_catalog::{CatalogParts, Catalogs};
 use troupe_config::Config;
-use troupe_connections::upstream::{
-    PackageLocks, ServerSource, StoredLists, StoredSessions, UpstreamsHandle,
-};
+use troupe_connections::upstream::{StoredLists, StoredSessions, UpstreamsHandle};
 use troupe_monitoring::events::{EventsHandle, Receiver};
+use troupe_outbound::sources::ServerSource;
+use troupe_packages::package_locks::PackageLocks;
 use troupe_placement::{PlacementHandle, PlacementParts};
 use troupe_policy::{approvals::ApprovalsHandle, guards::GuardsHandle, read_marks::ReadMarks};
 use troupe_protocol::server::ServerName;

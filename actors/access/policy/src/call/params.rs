@@ -127,4 +127,16 @@ mod tests {
             assert!(envelope.task.is_none() && envelope.request_state().is_none());
         }
     }
+
+    #[test]
+    fn the_progress_token_is_the_member_of_meta_however_its_name_is_written() {
+        let token = |params: &str| {
+            Envelope::read(Some(&RawValue::from_string(params.to_owned()).unwrap()))
+                .progress_token()
+                .map(|token| token.get().to_owned())
+        };
+        assert_eq!(token(r#"{"_meta":{"progressToken":7}}"#).unwrap(), "7");
+        assert_eq!(token(r#"{"_meta":{"progress\u0054oken":7}}"#).unwrap(), "7");
+        assert_eq!(token(r#"{"arguments":{"progressToken":7},"_meta":{}}"#), None);
+    }
 }

@@ -1,19 +1,16 @@
 //! The images, audio and embedded files of a result, which become documents of the conversation.
 
-use std::collections::HashSet;
 use std::time::Duration;
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD_NO_PAD;
-use bytes::Bytes;
-use futures::future::{BoxFuture, join_all};
+use futures::future::join_all;
 use mime_guess::Mime;
 use percent_encoding::percent_decode_str;
 use serde_json::{Value, json};
 use troupe_protocol::access::Principal;
 use troupe_protocol::conversation::ToolCall;
 use troupe_protocol::document::Attachment;
-use troupe_protocol::error::Problem;
 use troupe_protocol::id::ConversationId;
 use troupe_protocol::text::shortened;
 

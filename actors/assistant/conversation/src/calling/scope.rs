@@ -27,7 +27,7 @@ use troupe_tools::Arguments;
 use troupe_tools::document::ToolDocument;
 
 /// The router and the caller for turns of this scope. A virtual server that is gone has no tools.
-pub(crate) fn within(
+pub fn within(
     scope: &Scope,
     virtual_servers: &VirtualServersHandle,
     router: &RouterHandle,

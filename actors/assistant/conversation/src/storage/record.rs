@@ -46,7 +46,7 @@ impl Owner {
     }
 
     /// The key of the owner's own record: a hash, since names of accounts may be longer than a key.
-    pub(crate) fn key(&self) -> String {
+    pub fn key(&self) -> String {
         hex::encode(Sha256::digest(&self.0))
     }
 }

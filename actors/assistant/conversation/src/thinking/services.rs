@@ -3,16 +3,8 @@
 use std::sync::Arc;
 use troupe_documents::attachments::AttachmentReader;
 
-use futures::future::BoxFuture;
 use troupe_cluster::RefreshView;
-use troupe_protocol::access::Principal;
-use troupe_protocol::document::Attachment;
-use troupe_protocol::error::Problem;
-use troupe_protocol::language_model::ModelUsage;
 use troupe_providers::meter::TokenMeter;
-
-use troupe_providers::Picture;
-use troupe_runtime::Deadline;
 
 /// The services that only a language model uses. A service that is absent adds nothing, and limits nothing.
 #[derive(Clone, Default)]

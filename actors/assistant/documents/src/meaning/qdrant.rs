@@ -179,7 +179,7 @@ impl QdrantIndex {
     }
 
     /// Creates the collection for vectors of this segment's size, and replaces the one that this cluster created for another model.
-    pub(crate) async fn prepare(&self, like: &Segment, cluster: &str) -> Result<(), CollectionError> {
+    pub async fn prepare(&self, like: &Segment, cluster: &str) -> Result<(), CollectionError> {
         let dimensions = like.vector(0).map_or(0, |vector| vector.len() as u64);
         let existing = self.existing(cluster).await?;
         if existing
@@ -238,7 +238,7 @@ impl QdrantIndex {
     }
 
     /// Writes all passages of a segment, the first one last.
-    pub(crate) async fn put(&self, key: SegmentKey, segment: &Segment) -> Result<(), QdrantError> {
+    pub async fn put(&self, key: SegmentKey, segment: &Segment) -> Result<(), QdrantError> {
         let last = segment.len().saturating_sub(1);
         let point = |number: usize| {
             let mut payload = Payload::new();
@@ -258,7 +258,7 @@ impl QdrantIndex {
         Ok(())
     }
 
-    pub(crate) async fn remove(&self, keys: &[SegmentKey]) -> Result<(), QdrantError> {
+    pub async fn remove(&self, keys: &[SegmentKey]) -> Result<(), QdrantError> {
         let removed = DeletePointsBuilder::new(&self.collection)
             .points(of_segments(keys.iter().copied()))
             .wait(true);
@@ -385,7 +385,7 @@ pub(crate) fn requested_pause(error: &QdrantError) -> Option<Duration> {
 }
 
 /// The server's error message, without response headers.
-pub(crate) fn in_words(error: &QdrantError) -> String {
+pub fn in_words(error: &QdrantError) -> String {
     match error {
         QdrantError::ResponseError { status } => format!("{}: {}", status.code(), status.message()),
         error => error.to_string(),

@@ -252,7 +252,7 @@ fn cell_of(value: &Value) -> String {
 }
 
 /// A CSV file in which text stays text, and the number of cells that were changed for this.
-pub(crate) fn for_spreadsheets(text: &str) -> Result<(Vec<u8>, usize), csv::Error> {
+pub fn for_spreadsheets(text: &str) -> Result<(Vec<u8>, usize), csv::Error> {
     let text = text.trim_start_matches(BYTE_ORDER_MARK);
     let separator = troupe_reading::separator_of(text) as u8;
     let mut reader = csv::ReaderBuilder::new()

@@ -2,13 +2,14 @@
 
 use std::time::Duration;
 
+use troupe_logins::RenewalUnavailable;
 use troupe_outbound::UpstreamError;
 use troupe_outbound::http_error::HttpError;
 use troupe_protocol::error::Code;
 use troupe_protocol::server::ServerName;
 
 use super::call::retry;
-use super::log::LogRing;
+use troupe_server_log::LogRing;
 
 /// A failure of a transport, without the server's name and the method.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -33,6 +34,12 @@ pub(super) enum Failure {
         body: String,
         retry_after: Option<Duration>,
     },
+}
+
+impl From<RenewalUnavailable> for Failure {
+    fn from(error: RenewalUnavailable) -> Self {
+        Self::NotSent(error.to_string())
+    }
 }
 
 impl Failure {

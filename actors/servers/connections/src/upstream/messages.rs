@@ -22,11 +22,11 @@ use super::call::connection_key::{ConnectionKey, Identity};
 use super::call::pooled_server::PooledServer;
 use super::failure::Failure;
 use super::lifecycle::connect::ConnectFailure;
-use super::sources::SecretChange;
 use super::to_client::questions::QuestionsTo;
 use super::transport::connection::Connection;
 use super::transport::connection_context::Notice;
 use super::transport::dormant::Recording;
+use troupe_outbound::sources::SecretChange;
 
 /// Options of a request.
 #[derive(Debug, Clone)]

@@ -5,29 +5,28 @@
 //! - `placed`: the detour to servers that run on one node of the cluster, such as child processes
 //! - `session`: people's MCP sessions at servers with a URL, which outlive their connections
 //! - `long`: calls that continue without their caller
-//! - `to_client`: the server's questions and updates; `credentials`: logins and accounts
-//! - `lifecycle`: the actors that connect; `messages`: their messages; `sources`: their settings and secrets
-//! - `failure`, `log`: what went wrong; `disclosure`: the same for people who do not administer servers
+//! - `to_client`: the server's questions and updates; `credentials`: secrets and accounts
+//! - `lifecycle`: the actors that connect; `messages`: their messages
+//! - `failure`, `logs`: what went wrong; `disclosure`: the same for people who do not administer servers
 //! - `refusals`: what a sandbox has refused, for callers and administrators
 //!
 //! A call does not pass through a mailbox. The caller's own task inserts it into the call table, passes it to the
 //! connection and waits; the actor is needed only when there is no connection. Every call is nonetheless listed,
 //! traced, limited by a deadline and cancellable.
 //!
-//! The locks of packages, the sessions and the last lists are replicated. All other state is cached: after a restart of the node, it is rebuilt from the registry.
+//! The sessions and the last lists are replicated. All other state is cached: after a restart of the node, it is rebuilt from the registry.
 
 mod call;
 mod credentials;
 mod disclosure;
 mod failure;
 mod lifecycle;
-mod log;
+mod logs;
 mod long;
 mod messages;
 mod placed;
 mod refusals;
 mod session;
-mod sources;
 #[cfg(any(test, feature = "testkit"))]
 pub mod testkit;
 mod to_client;
@@ -45,22 +44,14 @@ pub use call::process_tree::mapped_inodes;
 pub use call::processes::{Homes, ServerProcesses};
 pub use call::retry::is_harmless;
 pub use credentials::account::{AccountKey, CONNECT_TOOL, TokenExchange, is_secret_of_owner};
-pub use credentials::oauth::{CompletedLogin, LoginError, client_document};
-pub use lifecycle::orphans;
-pub use log::{LOG_LINE_BYTES_MAX, LOG_LINES_MAX};
 pub use messages::{CallOptions, UpstreamEvent};
 pub use params::{Envelope, Params};
 pub use session::StoredSessions;
-pub use sources::{RegisteredServer, SecretChange, SecretFailure, SecretSource, ServerChange, ServerSource};
 pub use to_client::questions::{Question, QuestionsTo};
 pub use to_client::watch::{Watch, WatchError};
 pub use transport::endpoint::UpstreamSettings;
 pub use transport::http::ParamHeaders;
-pub use transport::stdio::installations::Installations;
-pub use transport::stdio::package_locks::{PackageLocks, open_trees};
-pub use transport::stdio::process::ProcessLimits;
 pub use transport::stdio::sandboxed::LockedVersions;
-pub use transport::stdio::server_files::ServerFiles;
 pub use troupe_policy::kept::Outcome;
 use troupe_policy::params;
 

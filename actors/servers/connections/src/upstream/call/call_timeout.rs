@@ -8,7 +8,7 @@ use troupe_protocol::server::ServerName;
 
 use super::handle::UpstreamsHandle;
 use crate::upstream::long;
-use crate::upstream::transport::frame;
+use troupe_protocol::mcp::frame;
 
 /// The timeouts of a call.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

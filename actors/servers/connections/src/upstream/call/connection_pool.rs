@@ -23,16 +23,16 @@ use super::processes::ProcessesByServer;
 use crate::upstream::credentials::account::{
     AccountBearers, Exchanges, KnownAccountSecrets, RejectedAccounts,
 };
-use crate::upstream::credentials::oauth::{Bearers, Logins};
-use crate::upstream::log::ServerLogs;
+use crate::upstream::logs::ServerLogs;
 use crate::upstream::long::RunnersMessage;
 use crate::upstream::messages::{StarterMessage, UpstreamEvent};
 use crate::upstream::placed::{self, FinishingServers, Leaving, Remote, RemoteStatuses};
-use crate::upstream::sources::{SecretSource, ServerSource};
 use crate::upstream::to_client::of_session::OpenSessions;
 use crate::upstream::to_client::watch::Watches;
 use crate::upstream::transport::builtin::Builtin;
 use crate::upstream::transport::endpoint::UpstreamSettings;
+use troupe_logins::{Bearers, Logins};
+use troupe_outbound::sources::{SecretSource, ServerSource};
 use troupe_protocol::mcp::{Era, Profile};
 
 /// Dedicated connections by server and key.

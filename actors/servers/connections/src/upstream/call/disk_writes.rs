@@ -15,8 +15,8 @@ use std::time::{Duration, SystemTime};
 use tokio::time::Instant;
 
 use super::process_tree::with_descendants;
-use crate::upstream::transport::stdio::single_process::SingleProcess;
 pub(super) use cause::Cause;
+use troupe_processes::single_process::SingleProcess;
 
 /// Number of calls of a process that are each checked.
 const CALLS_CHECKED_EACH: u32 = 100;

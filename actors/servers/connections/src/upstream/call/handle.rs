@@ -20,16 +20,17 @@ use super::calls::CallTable;
 use super::connection_key::{ConnectionKey, Identity, OnBehalfOf};
 use super::connection_pool::UpstreamConnectionPool;
 use crate::upstream::credentials::account::{AccountBearers, Exchanges, RejectedAccounts};
-use crate::upstream::credentials::oauth::{Bearers, Logins};
 use crate::upstream::lifecycle::starter::Starter;
-use crate::upstream::log::ServerLogs;
+use crate::upstream::logs::ServerLogs;
 use crate::upstream::long::Runners;
 use crate::upstream::messages::UpstreamEvent;
+use crate::upstream::placed::address_of;
 use crate::upstream::placed::{self, FinishingServers, PlacedServer, RemoteStatuses, UpstreamsHost};
-use crate::upstream::sources::{SecretSource, ServerSource};
 use crate::upstream::to_client::watch::{Watch, WatchError};
 use crate::upstream::transport::builtin::Builtin;
 use crate::upstream::transport::endpoint::UpstreamSettings;
+use troupe_logins::{Bearers, Logins};
+use troupe_outbound::sources::{SecretSource, ServerSource};
 use troupe_protocol::server::name::BUILTIN_SERVER;
 
 mod error_message;
@@ -122,7 +123,7 @@ impl UpstreamsHandle {
                 servers,
                 Arc::clone(&secrets),
                 cluster.clone(),
-                Identity::Everybody,
+                |server| address_of(server, &Identity::Everybody),
             )),
             secrets,
             supervisor: supervisor.handle(),

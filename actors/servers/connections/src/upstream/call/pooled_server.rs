@@ -34,16 +34,16 @@ use super::retry::RetryBudget;
 use super::running_calls::RunningCalls;
 use crate::upstream::credentials::account::AccountKey;
 use crate::upstream::lifecycle::startup::{StartTimeout, Startup};
-use crate::upstream::log::LogRing;
 use crate::upstream::messages::UpstreamMessage;
 use crate::upstream::placed::{self, Leaving, UpstreamNews};
 use crate::upstream::session::SessionUse;
 use crate::upstream::to_client::watch::Subscriptions;
 use crate::upstream::transport::connection::Connection;
 use crate::upstream::transport::endpoint::UpstreamSettings;
-use crate::upstream::transport::stdio::single_process::SingleProcess;
 use troupe_outbound::{ConnectOptions, UpstreamError};
 use troupe_policy::CallGate;
+use troupe_processes::single_process::SingleProcess;
+use troupe_server_log::LogRing;
 
 pub(in crate::upstream) mod busy;
 mod files;

@@ -9,7 +9,7 @@ use parking_lot::Mutex;
 use troupe_protocol::server::ServerName;
 
 use super::running_calls::RunningCalls;
-use crate::upstream::transport::stdio::single_process::SingleProcess;
+use troupe_processes::single_process::SingleProcess;
 
 /// Looks after the files of servers.
 pub trait Homes: Send + Sync + 'static {

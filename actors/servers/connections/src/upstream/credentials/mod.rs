@@ -1,9 +1,8 @@
 //! What a connection presents to its server.
 //!
 //! # Layout
-//! - `oauth`: logins and their tokens; `account`: servers with personal accounts
-//! - `inline_secrets`: secrets in URLs and command lines
+//! - `account`: servers with personal accounts
+//! - `resolution`: secrets and tokens in place of their references
 
 pub(super) mod account;
-pub(super) mod inline_secrets;
-pub(super) mod oauth;
+pub(super) mod resolution;

@@ -20,13 +20,14 @@ use super::{attempt, hang};
 use crate::upstream::call::calls::HELD_FOR;
 use crate::upstream::call::circuit::CircuitTransition;
 use crate::upstream::call::pooled_server::{ConnectionState, Pause, PooledServer};
-use crate::upstream::credentials::oauth::Bearers;
+use crate::upstream::credentials::resolution;
 use crate::upstream::messages::{UpstreamEvent, UpstreamMessage};
 use crate::upstream::placed::UpstreamNews;
-use crate::upstream::sources::{self, SecretSource};
 use crate::upstream::transport::connection::Connection;
 use crate::upstream::transport::connection_context::{Notice, OnNotice};
 use crate::upstream::transport::dormant::Recording;
+use troupe_logins::Bearers;
+use troupe_outbound::sources::SecretSource;
 
 /// Time to wait for the shared connection to announce a changed list.
 const OTHERS_TELL_WITHIN: Duration = Duration::from_millis(100);
@@ -144,7 +145,7 @@ impl UpstreamActor {
             let transport = pooled_server.transport_to_connect();
             let deadline = Deadline::within(Duration::from_millis(pooled_server.settings.start_timeout_ms));
             let resolved =
-                sources::resolve(&pooled_server.name, &transport, &*secrets, &bearers, deadline).await;
+                resolution::resolve(&pooled_server.name, &transport, &*secrets, &bearers, deadline).await;
             let fingerprint = resolved.ok().map(|endpoint| endpoint.fingerprint());
             UpstreamMessage::SecretsRead { fingerprint }
         }

@@ -9,12 +9,13 @@ use troupe_runtime::Deadline;
 use super::connect::{ConnectFailure, ConnectionDependencies, connect};
 use crate::upstream::call::pooled_server::PooledServer;
 use crate::upstream::credentials::account::{connect_without_account, may_lack_account};
-use crate::upstream::credentials::oauth::Bearers;
+use crate::upstream::credentials::resolution;
 use crate::upstream::messages::connect_error;
-use crate::upstream::sources::{self, SecretFailure, SecretSource};
 use crate::upstream::transport::connection::Connection;
 use crate::upstream::transport::connection_context::OnNotice;
 use crate::upstream::transport::stdio::sandboxed::InstallAttempt;
+use troupe_logins::Bearers;
+use troupe_outbound::sources::{SecretFailure, SecretSource};
 
 /// Resolved secrets exist only for the duration of the attempt. The first attempt does not start a process that was idle.
 pub(super) async fn run(
@@ -55,7 +56,7 @@ pub(super) async fn run(
         },
         test: None,
     };
-    let endpoint = match sources::resolve(&server, &transport, secrets, bearers, deadline).await {
+    let endpoint = match resolution::resolve(&server, &transport, secrets, bearers, deadline).await {
         Ok(endpoint) => endpoint,
         Err(SecretFailure { code, reason }) => {
             *pooled_server.secrets_in_use.lock() = None;

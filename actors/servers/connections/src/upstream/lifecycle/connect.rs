@@ -16,17 +16,17 @@ use crate::upstream::call::calls::CallTable;
 use crate::upstream::call::connection_key::Identity;
 use crate::upstream::call::processes::ServerProcesses;
 use crate::upstream::failure::Failure;
-use crate::upstream::log::LogRing;
 use crate::upstream::session::ResumableSession;
 use crate::upstream::transport::connection::{Connection, Link};
 use crate::upstream::transport::connection_context::{ConnectionContext, OnNotice};
 use crate::upstream::transport::endpoint::{Endpoint, UpstreamSettings};
-use crate::upstream::transport::frame::Dialect;
 use crate::upstream::transport::http::{HttpLink, SseLink};
 use crate::upstream::transport::stdio::StdioLink;
-use crate::upstream::transport::stdio::environment::inherited_passwords;
-use crate::upstream::transport::stdio::process::SpawnError;
 use crate::upstream::transport::stdio::sandboxed::{InstallAttempt, TestRun};
+use troupe_processes::environment::inherited_passwords;
+use troupe_processes::process::SpawnError;
+use troupe_protocol::mcp::frame::Dialect;
+use troupe_server_log::LogRing;
 
 /// Maximum number of log lines about unusable parts of a document.
 const NOTES_MAX: usize = 50;

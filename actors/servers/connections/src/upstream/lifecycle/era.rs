@@ -8,7 +8,7 @@ use troupe_protocol::mcp::{self, Era, ProtocolVersion, meta};
 use troupe_protocol::upstream::{ServerInfo, UpstreamInfo};
 
 use crate::upstream::failure::Failure;
-use crate::upstream::transport::frame::Dialect;
+use troupe_protocol::mcp::frame::Dialect;
 
 /// The protocol version of the first SDKs, whose messages are those of 2024-11-05.
 const BEFORE_FIRST_RELEASE: &str = "2024-10-07";

@@ -13,9 +13,10 @@ use super::era::{Probe, judge_discover, judge_initialize, version_instead};
 use crate::upstream::call::calls::{self, NewCall, OpenCall};
 use crate::upstream::failure::Failure;
 use crate::upstream::session::ResumableSession;
-use crate::upstream::transport::frame::{self, Dialect};
 use crate::upstream::transport::http::{HttpLink, Outgoing, SseLink};
 use crate::upstream::transport::stdio::StdioLink;
+use troupe_protocol::mcp::frame;
+use troupe_protocol::mcp::frame::Dialect;
 
 /// The protocol version and information of a server, or the failure, with the assumed protocol generation if an
 /// attempt with the other one makes sense.

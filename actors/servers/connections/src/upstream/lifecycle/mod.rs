@@ -5,18 +5,15 @@
 //! - `actor`: the actor of one server, which connects and reconnects; `state` decides when; `attempt`: one attempt
 //! - `connect`, `era`, `greeting`: connecting, protocol detection and handshake; `trial`: a test before a server is registered
 //! - `startup`: progress and timeout of a start; package tools such as `npx` install servers first
-//! - `crash`: the error that explains a server's end; `web_server`: detects programs that are web servers instead of
-//!   MCP servers over stdio
-//! - `hang`: replaces a process that no longer responds; [`orphans`]: ends processes that outlive their node
+//! - `web_server`: detects programs that are web servers instead of MCP servers over stdio
+//! - `hang`: replaces a process that no longer responds
 
 pub(super) mod actor;
 mod attempt;
 pub(super) mod connect;
-pub(super) mod crash;
 pub(super) mod era;
 pub(super) mod greeting;
 pub(super) mod hang;
-pub mod orphans;
 pub(super) mod starter;
 pub(super) mod startup;
 pub(super) mod state;

@@ -21,9 +21,9 @@ use crate::upstream::call::pooled_server::PooledServer;
 use crate::upstream::messages::{StarterMessage, UpstreamEvent, UpstreamMessage};
 use crate::upstream::placed;
 use crate::upstream::session::{self, SessionEnd};
-use crate::upstream::sources::{RegisteredServer, SecretChange, ServerChange};
 use crate::upstream::to_client::watch;
-use crate::upstream::transport::stdio::package_locks;
+use troupe_outbound::sources::{RegisteredServer, SecretChange, ServerChange};
+use troupe_packages::package_locks;
 
 /// Timeout of the supervisor for starting or stopping a child.
 const SUPERVISOR_PATIENCE: Duration = Duration::from_secs(20);
@@ -348,7 +348,7 @@ impl Starter {
         self.connection_pool.announce_tools_of_account(change);
         for pooled_server in self.connection_pool.all() {
             let account = pooled_server.account.as_ref();
-            if let Some(account) = account.filter(|account| change.is_of_account(account)) {
+            if let Some(account) = account.filter(|account| account.is_affected_by(change)) {
                 if self.connection_pool.has_account(account) {
                     // A rejected message is recorded as a dead letter; the next start reads the secret.
                     let _ = pooled_server.mailbox.tell(UpstreamMessage::SecretsChanged);

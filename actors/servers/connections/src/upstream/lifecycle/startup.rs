@@ -14,8 +14,8 @@ use troupe_protocol::server::Transport;
 use troupe_protocol::time::Timestamp;
 use troupe_protocol::upstream::StartStep;
 
-use crate::upstream::transport::stdio::installations::Installations;
-use crate::upstream::transport::stdio::single_process::SingleProcess;
+use troupe_packages::installations::Installations;
+use troupe_processes::single_process::SingleProcess;
 
 /// Timeout of an installation.
 const INSTALLATION_TIMEOUT: Duration = Duration::from_secs(600);

@@ -28,7 +28,7 @@ use crate::upstream::messages::CallOptions;
 use crate::upstream::params::Envelope;
 use crate::upstream::placed;
 use crate::upstream::to_client::questions::{Question, QuestionsTo};
-use crate::upstream::transport::frame;
+use troupe_protocol::mcp::frame;
 
 /// Capacity of the queue of one call's notifications.
 const NOTIFICATIONS_MAX: usize = 1_024;

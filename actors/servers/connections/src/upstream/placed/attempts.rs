@@ -16,7 +16,7 @@ use super::server::PlacedServer;
 use crate::upstream::call::connection_pool::UpstreamConnectionPool;
 use crate::upstream::call::pooled_server::PooledServer;
 use crate::upstream::call::retry::{self, RETRIES_MAX};
-use crate::upstream::transport::frame;
+use troupe_protocol::mcp::frame;
 
 /// Maximum time for which a request waits for a server that is about to move.
 const MOVE_WAIT_MAX: Duration = Duration::from_secs(60);

@@ -11,8 +11,8 @@ use troupe_protocol::server::ServerName;
 use crate::upstream::call::connection_key::ConnectionKey;
 use crate::upstream::call::connection_pool::UpstreamConnectionPool;
 use crate::upstream::call::pooled_server::PooledServer;
-use crate::upstream::sources::ServerSource;
 use troupe_cluster::ClusterHandle;
+use troupe_outbound::sources::ServerSource;
 use troupe_runtime::{Deadline, SupervisorHandle};
 
 /// Interval at which the running calls are checked.

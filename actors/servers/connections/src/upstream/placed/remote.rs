@@ -29,10 +29,10 @@ use crate::upstream::messages::CallOptions;
 use crate::upstream::params::Envelope;
 use crate::upstream::to_client::of_session::SessionNews;
 use crate::upstream::to_client::watch::Refused;
-use crate::upstream::transport::frame;
 use troupe_cluster::pieces::{self, cut};
 use troupe_cluster::{ActorLocation, ClusterError, ClusterHandle, Streamed};
 use troupe_outbound::UpstreamError;
+use troupe_protocol::mcp::frame;
 use troupe_runtime::Deadline;
 
 mod long;

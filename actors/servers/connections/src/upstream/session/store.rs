@@ -16,7 +16,7 @@ use troupe_store::{RecordBatch, ReplicatedTree, Store, StoreError, WriteError};
 
 use super::last_use::LastUse;
 use crate::upstream::call::connection_key::{ConnectionKey, Identity, Owner};
-use crate::upstream::sources::ServerSource;
+use troupe_outbound::sources::ServerSource;
 
 /// How long an unused session is resumed. After that, the next call begins a new one without a notice.
 const UNUSED_KEPT_MS: i64 = 7 * 24 * 3_600_000;

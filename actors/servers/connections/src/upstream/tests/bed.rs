@@ -13,6 +13,9 @@ use secrecy::{ExposeSecret, SecretString};
 use serde_json::value::{RawValue, to_raw_value};
 use tokio::sync::broadcast;
 use tokio_stream::wrappers::BroadcastStream;
+use troupe_outbound::sources::{
+    RegisteredServer, SecretChange, SecretFailure, SecretSource, ServerChange, ServerSource,
+};
 use troupe_protocol::access::{SecretName, SecretTemplate};
 use troupe_protocol::error::Code;
 use troupe_protocol::jsonrpc::RawReply;

@@ -10,6 +10,7 @@ use axum::routing::get;
 use serde_json::json;
 use sha2::{Digest, Sha256};
 use tokio::net::TcpListener;
+use troupe_packages::installations::Installations;
 use troupe_protocol::server::Transport;
 use zip::ZipWriter;
 use zip::write::SimpleFileOptions;

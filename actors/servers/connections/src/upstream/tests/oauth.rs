@@ -24,7 +24,7 @@ use troupe_protocol::upstream::{LoginGrant, ServerLogin};
 use troupe_runtime::testkit;
 
 use super::bed::*;
-use crate::upstream::LoginError;
+use troupe_logins::LoginError;
 
 mod clients;
 

@@ -12,10 +12,10 @@ use troupe_protocol::jsonrpc::{self, Message, RawReply, edit};
 use troupe_protocol::mcp::method;
 use troupe_runtime::Deadline;
 
-use super::frame;
 use crate::upstream::call::calls::{CallTable, NewCall};
 use crate::upstream::failure::Failure;
 use crate::upstream::messages::CallOptions;
+use troupe_protocol::mcp::frame;
 
 /// A built-in server, and the calls in flight to it.
 pub(in crate::upstream) struct Builtin {

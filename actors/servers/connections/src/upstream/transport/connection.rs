@@ -21,13 +21,14 @@ use troupe_sandbox::Refusals;
 use super::builtin;
 use super::connection_context::ConnectionContext;
 use super::dormant::Recording;
-use super::frame::{self, Dialect};
 use super::http::{self, HttpLink, Mirror, SseLink};
 use super::stdio::StdioLink;
 use super::stdio::sandboxed::Confirmation;
 use crate::upstream::call::calls::{self, CallTable, NewCall};
 use crate::upstream::failure::Failure;
 use crate::upstream::to_client::watch;
+use troupe_protocol::mcp::frame;
+use troupe_protocol::mcp::frame::Dialect;
 
 /// Timeout for the acknowledgement of subscriptions by a modern server.
 const ACKNOWLEDGED_WITHIN: Duration = Duration::from_secs(5);

@@ -16,13 +16,13 @@ use troupe_protocol::upstream::LogSource;
 use super::answer_id::{self, END_BYTES};
 use super::flood::{Flood, NOTIFICATIONS_PER_SECOND_MAX, Passage};
 use super::forbidden::ForbiddenRequests;
-use super::frame::Dialect;
 use super::incoming::{Incoming, decide};
 use super::suspension::Suspensions;
 use crate::upstream::call::calls::{CallTable, Unattributed};
 use crate::upstream::failure::Failure;
-use crate::upstream::log::LogRing;
 use crate::upstream::to_client::questions::{AnswerTo, Question};
+use troupe_protocol::mcp::frame::Dialect;
+use troupe_server_log::LogRing;
 
 /// A notice for the connection's actor.
 #[derive(Debug, Clone, PartialEq, Eq)]

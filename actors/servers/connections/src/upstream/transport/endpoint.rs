@@ -11,14 +11,14 @@ use troupe_adapters::grpc;
 use troupe_adapters::openapi::Access;
 use troupe_protocol::server::Transport;
 
-use super::stdio::installations::Installations;
-use super::stdio::package_locks::PackageLocks;
-use super::stdio::process::ProcessLimits;
-use super::stdio::server_files::ServerFiles;
 use crate::upstream::call::lists::StoredLists;
-use crate::upstream::credentials::oauth::Bearer;
-use crate::upstream::lifecycle::orphans::OrphanGuard;
 use crate::upstream::session::StoredSessions;
+use troupe_logins::Bearer;
+use troupe_packages::installations::Installations;
+use troupe_packages::package_locks::PackageLocks;
+use troupe_processes::orphans::OrphanGuard;
+use troupe_processes::process::ProcessLimits;
+use troupe_processes::server_files::ServerFiles;
 
 /// A transport with resolved secrets. It implements neither `Debug` nor `Serialize`, because it contains secrets in
 /// clear text.
@@ -234,7 +234,7 @@ impl Default for UpstreamSettings {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::upstream::log::LogRing;
+    use troupe_server_log::LogRing;
 
     #[test]
     fn user_and_password_of_a_service_appear_in_no_log_however_they_are_written() {

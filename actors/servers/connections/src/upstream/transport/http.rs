@@ -22,9 +22,9 @@ use url::Url;
 
 use super::connection_context::ConnectionContext;
 use super::endpoint::Endpoint;
-use super::frame::Dialect;
 use crate::upstream::failure::Failure;
 use crate::upstream::lifecycle::connect::ConnectionDependencies;
+use troupe_protocol::mcp::frame::Dialect;
 
 mod addresses;
 mod answer;

@@ -2,7 +2,7 @@
 //!
 //! # Layout
 //! - `connection` sends requests over `stdio` or `http`; `endpoint`: where to; `connection_context`: what its readers share
-//! - `frame` encodes requests, `incoming` interprets messages, `answer_id` finds the call of an unreadable response
+//! - `incoming` interprets messages, `answer_id` finds the call of an unreadable response
 //! - `flood`: the rate limit for notifications; `forbidden`: requests that modern servers must not send
 //! - `builtin`: servers that are part of the node
 //! - `dormant`: stands in for an idle process; `suspension`: for how long a process was suspended
@@ -15,7 +15,6 @@ pub(super) mod dormant;
 pub(super) mod endpoint;
 pub(super) mod flood;
 pub(super) mod forbidden;
-pub(super) mod frame;
 pub(super) mod http;
 pub(super) mod incoming;
 pub(super) mod stdio;

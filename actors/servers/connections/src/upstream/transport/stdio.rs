@@ -17,6 +17,8 @@ use tokio::sync::mpsc;
 use tokio_util::codec::FramedRead;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::AbortOnDropHandle;
+use troupe_packages::bundle;
+use troupe_processes::process;
 use troupe_protocol::jsonrpc::{self, Message, ParseError, RawReply, edit};
 use troupe_protocol::server::SandboxSupport;
 use troupe_protocol::server::audience::OUTPUT_AFTER_CALLS;
@@ -33,21 +35,15 @@ use crate::upstream::lifecycle::startup::Startup;
 use crate::upstream::lifecycle::web_server::says_it_listens;
 use crate::upstream::to_client::questions::AnswerTo;
 
-mod bundle;
-pub(in crate::upstream) mod environment;
-pub(in crate::upstream) mod installations;
 mod lines;
-pub(in crate::upstream) mod package_locks;
 pub(in crate::upstream) mod preparation;
-pub(in crate::upstream) mod process;
 pub(in crate::upstream) mod sandboxed;
-pub(in crate::upstream) mod server_files;
-pub(in crate::upstream) mod single_process;
 
 use lines::{Line, Lines};
-use process::{GroupSignal, Pipes, ProcessTree, SpawnError, input_read};
-use sandboxed::{CommandLine, Confinement, Confirmation};
-use single_process::{ProcessPermit, RunningProcess};
+use sandboxed::{Confinement, Confirmation};
+use troupe_processes::CommandLine;
+use troupe_processes::process::{GroupSignal, Pipes, ProcessTree, SpawnError, input_read};
+use troupe_processes::single_process::{ProcessPermit, RunningProcess};
 
 /// Capacity of the queue of lines for one server.
 const WRITE_QUEUE_LINES_MAX: usize = 1_024;
@@ -510,7 +506,7 @@ impl Pump {
             line.clear();
             // Limited: a longer line is cut at the length that the log allows.
             let mut limited =
-                tokio::io::AsyncReadExt::take(&mut lines, crate::upstream::log::LOG_LINE_BYTES_MAX as u64);
+                tokio::io::AsyncReadExt::take(&mut lines, troupe_server_log::LOG_LINE_BYTES_MAX as u64);
             match limited.read_until(b'\n', &mut line).await {
                 Ok(0) | Err(_) => return,
                 Ok(_) => {

@@ -8,10 +8,11 @@ use axum::{
 };
 use http::{HeaderMap, HeaderValue, Uri, header};
 use serde::Deserialize;
-use troupe_connections::upstream::CompletedLogin;
-use troupe_connections::upstream::client_document::{self, CALLBACK_PATH};
 use troupe_edge::peer::{self, FromNode};
 use troupe_edge::{ApiError, ApiJson, ApiPath, ApiQuery, ApiResult, Caller};
+use troupe_logins::CompletedLogin;
+use troupe_logins::client_document;
+use troupe_logins::client_document::CALLBACK_PATH;
 use troupe_protocol::{
     access::Principal,
     error::Code,

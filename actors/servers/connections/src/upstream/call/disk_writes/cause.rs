@@ -7,7 +7,7 @@ use std::time::{Duration, SystemTime};
 
 use super::{Baseline, Counters, bytecode};
 use crate::upstream::call::process_tree::with_descendants;
-use crate::upstream::transport::stdio::single_process::SingleProcess;
+use troupe_processes::single_process::SingleProcess;
 
 const PAGE_BYTES: u64 = 4_096;
 /// The counters do not add up while a file is being written, or output is on its way.

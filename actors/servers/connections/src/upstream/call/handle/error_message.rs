@@ -20,7 +20,7 @@ use troupe_secrets::sensitive::{Masker, Purpose};
 
 use super::server::{Target, UpstreamHandle};
 use crate::upstream::call::connection_pool::UpstreamConnectionPool;
-use crate::upstream::sources;
+use crate::upstream::credentials::resolution;
 
 const KEPT_CHARS_MAX: usize = 200;
 /// Far more than is kept, so that the cut divides no secret.
@@ -72,7 +72,8 @@ impl UpstreamHandle {
         if pool.pooled_server(name).is_none() {
             // Another node runs the server, so the log does not know its secrets yet.
             let deadline = Deadline::within(SECRETS_WITHIN);
-            let endpoint = sources::resolve(name, &transport, &*pool.secrets, &pool.bearers, deadline).await;
+            let endpoint =
+                resolution::resolve(name, &transport, &*pool.secrets, &pool.bearers, deadline).await;
             let Ok(endpoint) = endpoint else {
                 return cause;
             };

@@ -11,9 +11,9 @@ use troupe_runtime::{Deadline, boxed_future};
 
 use super::UpstreamsHandle;
 use crate::upstream::call::pooled_server::PooledServer;
-use crate::upstream::credentials::inline_secrets::TextResolver;
-use crate::upstream::credentials::oauth::{CompletedLogin, LoginError, LoginOwner, LoginTarget, Logins};
 use crate::upstream::messages::{StarterMessage, UpstreamMessage};
+use troupe_logins::{CompletedLogin, LoginError, LoginOwner, LoginTarget, Logins};
+use troupe_outbound::inline_secrets::TextResolver;
 
 /// Timeout for closing the old connection.
 const RECONNECT_WITHIN: Duration = Duration::from_secs(5);

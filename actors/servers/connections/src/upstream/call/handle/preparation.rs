@@ -8,12 +8,12 @@ use troupe_protocol::server::{Operation, ServerName};
 use troupe_runtime::{Deadline, boxed_future};
 
 use super::UpstreamsHandle;
-use crate::upstream::log::LogRing;
-use crate::upstream::sources;
-use crate::upstream::transport::stdio::environment::inherited_passwords;
+use crate::upstream::credentials::resolution;
 use crate::upstream::transport::stdio::preparation;
-use crate::upstream::transport::stdio::process::SpawnError;
 use crate::upstream::transport::stdio::sandboxed::{LockedVersions, locked_versions};
+use troupe_processes::environment::inherited_passwords;
+use troupe_processes::process::SpawnError;
+use troupe_server_log::LogRing;
 
 const SECRETS_WITHIN: Duration = Duration::from_secs(30);
 const INSTALLED_WITHIN: Duration = Duration::from_secs(600);
@@ -37,7 +37,7 @@ impl UpstreamsHandle {
             return Ok(());
         };
         let deadline = Deadline::within(SECRETS_WITHIN);
-        let resolved = sources::resolve(name, &transport, &*pool.secrets, &pool.bearers, deadline).await;
+        let resolved = resolution::resolve(name, &transport, &*pool.secrets, &pool.bearers, deadline).await;
         let endpoint = resolved.map_err(|failure| UpstreamError::Secret {
             server: name.clone(),
             reason: failure.reason,

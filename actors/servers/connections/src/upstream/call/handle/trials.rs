@@ -17,16 +17,17 @@ use troupe_runtime::{Deadline, boxed_future};
 use super::UpstreamsHandle;
 use crate::upstream::call::calls::CallTable;
 use crate::upstream::call::connection_key::Identity;
-use crate::upstream::credentials::oauth::Bearers;
+use crate::upstream::credentials::resolution;
 use crate::upstream::failure::Failure;
 use crate::upstream::lifecycle::connect::{ConnectFailure, ConnectionDependencies, connect};
 use crate::upstream::lifecycle::startup::{StartTimeout, Startup};
 use crate::upstream::lifecycle::trial;
-use crate::upstream::log::LogRing;
 use crate::upstream::messages::connect_error;
 use crate::upstream::refusals::with_remedy;
-use crate::upstream::sources::{self, SecretFailure, SecretSource};
 use crate::upstream::transport::stdio::sandboxed::{InstallAttempt, TestRun};
+use troupe_logins::Bearers;
+use troupe_outbound::sources::{SecretFailure, SecretSource};
+use troupe_server_log::LogRing;
 
 /// Result of a connection test.
 #[derive(Debug)]
@@ -145,7 +146,7 @@ impl UpstreamsHandle {
         let mut is_unauthorized = false;
         let trying = async {
             let deadline = Deadline::within(start_timeout.duration());
-            let resolved = sources::resolve(name, transport, secrets, bearers, deadline).await;
+            let resolved = resolution::resolve(name, transport, secrets, bearers, deadline).await;
             let endpoint = resolved.map_err(|failure| UpstreamError::Secret {
                 server: name.clone(),
                 reason: failure.reason,

@@ -10,7 +10,7 @@ use troupe_protocol::server::ServerName;
 use troupe_store::life_cycle::{Audit, LifeCycle, PersonalData, Restore, ServerRemoval};
 use troupe_store::{RECORD_BYTES_MAX, ReplicatedTree, Store};
 
-use crate::upstream::transport::stdio::package_locks::{pack, unpack};
+use troupe_packages::package_locks::{pack, unpack};
 
 /// Maximum size of a list before it is compressed.
 const JSON_BYTES_MAX: usize = 2 * 1024 * 1024;

@@ -26,8 +26,8 @@ use troupe_store::{RecordBatch, ReplicatedTree, Store, StoreError, WriteError};
 use super::KINDS;
 use super::record::{self, GivenList, ListKey, ListRecord};
 use crate::upstream::credentials::account::AccountKey;
-use crate::upstream::log::ServerLogs;
-use crate::upstream::sources::ServerSource;
+use crate::upstream::logs::ServerLogs;
+use troupe_outbound::sources::ServerSource;
 
 /// Maximum number of stored lists of one server, besides its shared ones.
 const DEDICATED_LISTS_MAX: usize = 1_000;

@@ -16,7 +16,7 @@ use crate::upstream::call::lists::{GivenList, ListKey};
 use crate::upstream::transport::connection::{Connection, Link};
 use crate::upstream::transport::connection_context::{ConnectionContext, OnNotice};
 use crate::upstream::transport::dormant::{Recording, is_recorded};
-use crate::upstream::transport::frame::Dialect;
+use troupe_protocol::mcp::frame::Dialect;
 
 /// The time for which a process runs without any call, and after which a busy one is looked at again.
 const LOOK_AFTER_MAX: Duration = Duration::from_secs(5);

@@ -39,8 +39,8 @@ use crate::upstream::messages::{CallOptions, UpstreamMessage};
 use crate::upstream::params::Envelope;
 use crate::upstream::transport::connection::{Call, Connection};
 use crate::upstream::transport::dormant::is_recorded;
-use crate::upstream::transport::frame;
 use crate::upstream::transport::http::{self, Mirror, ParamHeaders};
+use troupe_protocol::mcp::frame;
 
 impl PooledServer {
     /// Makes a request for a client. Removes invalid tools from lists. The server logs at the lowest level that any

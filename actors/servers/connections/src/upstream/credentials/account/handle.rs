@@ -17,11 +17,12 @@ use crate::upstream::call::connection_key::{ConnectionKey, Identity, OnBehalfOf}
 use crate::upstream::call::connection_pool::UpstreamConnectionPool;
 use crate::upstream::call::handle::{Target, UpstreamHandle, UpstreamsHandle};
 use crate::upstream::call::pooled_server::PooledServer;
-use crate::upstream::credentials::oauth::{Bearers, LoginError, LoginOwner, Logins};
 use crate::upstream::failure::Failure;
 use crate::upstream::lifecycle::connect::ConnectFailure;
 use crate::upstream::placed::PlacedServer;
-use crate::upstream::sources::SecretSource;
+use crate::upstream::placed::address_of;
+use troupe_logins::{Bearers, LoginError, LoginOwner, Logins};
+use troupe_outbound::sources::SecretSource;
 
 /// The tokens of accounts, while a connection uses them. All connections of an account share them, because a refresh
 /// token can be used only once.
@@ -284,11 +285,12 @@ impl UpstreamConnectionPool {
         if let Some(bearers) = known.get(account).and_then(Weak::upgrade) {
             return (secrets, bearers);
         }
+        let identity = account.identity();
         let bearers = Arc::new(Bearers::new(
             Arc::clone(&self.servers),
             Arc::clone(&secrets),
             self.cluster.clone(),
-            account.identity(),
+            move |server| address_of(server, &identity),
         ));
         known.insert(account.clone(), Arc::downgrade(&bearers));
         (secrets, bearers)

@@ -7,7 +7,7 @@
 //!
 //! # Layout
 //! - this file: the names of an account's secrets
-//! - `secrets`: a [`SecretSource`](crate::upstream::SecretSource) that sees one account
+//! - `secrets`: a [`SecretSource`](troupe_outbound::sources::SecretSource) that sees one account
 //! - `tool_list`: the lists of an account, and the list for callers without one
 //! - `handle`: connections for accounts, and the error for callers without one
 //! - `exchange`: tokens for a server in exchange for the caller's (RFC 8693)
@@ -23,6 +23,7 @@ use troupe_protocol::access::{SecretName, SecretTemplate, TemplateError, Templat
 use troupe_protocol::server::ServerName;
 
 use crate::upstream::call::connection_key::Identity;
+use troupe_outbound::sources::SecretChange;
 
 pub(in crate::upstream) use exchange::Exchanges;
 pub use exchange::TokenExchange;
@@ -45,6 +46,14 @@ pub struct AccountKey {
 }
 
 impl AccountKey {
+    /// Whether a secret of this account has changed, or may have.
+    pub(in crate::upstream) fn is_affected_by(&self, change: &SecretChange) -> bool {
+        match change {
+            SecretChange::One(name) => self.owns(name),
+            SecretChange::Any => true,
+        }
+    }
+
     /// The account of the principal with this identity. Callers without a key, user or account of the organisation
     /// have none.
     pub fn new(identity: &str, server: &ServerName) -> Option<Self> {

@@ -12,7 +12,7 @@ use troupe_protocol::server::{ServerName, Transport};
 use troupe_runtime::Deadline;
 
 use super::AccountKey;
-use crate::upstream::sources::{SecretChange, SecretFailure, SecretSource};
+use troupe_outbound::sources::{SecretChange, SecretFailure, SecretSource};
 
 /// Timeout of the vault for reading the login of an account.
 const LOGIN_READ_WITHIN: Duration = Duration::from_secs(10);

@@ -28,10 +28,10 @@ use crate::upstream::call::pooled_server::PooledServer;
 use crate::upstream::failure::Failure;
 use crate::upstream::lifecycle::connect::{ConnectFailure, ConnectionDependencies};
 use crate::upstream::messages::UpstreamEvent;
-use crate::upstream::sources::SecretChange;
 use crate::upstream::transport::connection::{Connection, Link};
 use crate::upstream::transport::connection_context::ConnectionContext;
-use crate::upstream::transport::frame::Dialect;
+use troupe_outbound::sources::SecretChange;
+use troupe_protocol::mcp::frame::Dialect;
 
 /// The tool that stands for a server that lists its tools only to accounts. Like every call without an account, a call
 /// returns the link to connect one.

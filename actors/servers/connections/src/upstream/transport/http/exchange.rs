@@ -30,7 +30,8 @@ use crate::upstream::call::calls;
 use crate::upstream::failure::Failure;
 use crate::upstream::to_client::questions::AnswerTo;
 use crate::upstream::transport::connection_context::{ConnectionContext, Notice};
-use crate::upstream::transport::frame::{self, Dialect};
+use troupe_protocol::mcp::frame;
+use troupe_protocol::mcp::frame::Dialect;
 
 /// Time for which a 400 response without a reason does not count as an unknown MCP session, after a new session did
 /// not help.

@@ -26,9 +26,9 @@ use super::cookies::Cookies;
 use super::http1_pool::{Http1Pool, SendError};
 use super::redirect::Hop;
 use super::response::Response;
-use crate::upstream::credentials::oauth::{Bearer, LoginTarget, has_authorization_server};
 use crate::upstream::failure::Failure;
 use crate::upstream::transport::connection_context::ConnectionContext;
+use troupe_logins::{Bearer, LoginTarget, has_authorization_server};
 
 /// The variables that name a proxy for plain HTTP.
 const PROXY_VARIABLES: [&str; 4] = ["http_proxy", "HTTP_PROXY", "all_proxy", "ALL_PROXY"];

@@ -10,12 +10,13 @@ use troupe_outbound::programs::{is_for_installation, script_of};
 use troupe_protocol::access::{SecretTemplate, TemplatePart};
 use troupe_protocol::server::{Sandbox, ServerName, Transport};
 
-use super::bundle;
-use super::process::{SpawnError, find};
-use super::sandboxed::{self, CommandLine};
-use crate::upstream::log::LogRing;
+use super::sandboxed;
 use crate::upstream::transport::endpoint::{Endpoint, UpstreamSettings};
 use troupe_outbound::runner::Runner;
+use troupe_packages::bundle;
+use troupe_processes::CommandLine;
+use troupe_processes::process::{SpawnError, find};
+use troupe_server_log::LogRing;
 
 /// Programs whose scripts are files of this node, unlike those of `docker` or `ssh`. Without a version at the end.
 const INTERPRETERS: [&str; 13] = [

@@ -2,50 +2,38 @@
 //!
 //! # Layout
 //! - here: what a server gets; `test_run`: what it gets in a test
-//! - `installed`: which installation it uses; `folder`: where that lies; `packages`: the installation, a step of its own
-//! - `versions`: what an installation has resolved, for other nodes
 
-mod folder;
-mod installed;
-mod packages;
 mod test_run;
-mod versions;
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use secrecy::{ExposeSecret, SecretString};
+use secrecy::ExposeSecret;
 use troupe_outbound::programs::{is_for_installation, script_of};
 use troupe_outbound::runner::Runner;
 use troupe_outbound::{ConnectOptions, KeptFiles};
+use troupe_packages::versions;
+use troupe_processes::CommandLine;
+use troupe_processes::confined::start;
 use troupe_protocol::server::{InstalledPackage, Operation, Sandbox, ServerName};
 use troupe_registry::package_locks;
 use troupe_sandbox::{Request, Running};
 
-use super::environment::{certificate_files, for_sandbox};
-use super::process::{self, Pipes, ProcessTree, SpawnError};
-use super::server_files::{ServerFiles, Temporary};
 use crate::upstream::lifecycle::connect::ConnectionDependencies;
-use crate::upstream::log::LogRing;
 use crate::upstream::transport::endpoint::UpstreamSettings;
-pub(in crate::upstream) use installed::{Confirmation, InstallAttempt};
-use installed::{Destination, Installed};
-use packages::Installation;
 pub(in crate::upstream) use test_run::TestRun;
+use troupe_packages::installation::Installation;
+pub(in crate::upstream) use troupe_packages::installed::{Confirmation, InstallAttempt};
+use troupe_packages::installed::{Destination, Installed};
+use troupe_processes::environment::{certificate_files, for_sandbox};
+use troupe_processes::process;
+use troupe_processes::process::{Pipes, ProcessTree, SpawnError};
+use troupe_processes::server_files::{ServerFiles, Temporary};
+use troupe_server_log::LogRing;
 
 const PACKAGES: &str = "packages";
 const NO_FOLDER: &str = "this node has no folder for sandboxes";
-
-/// The command line of a server.
-pub(super) struct CommandLine<'a> {
-    pub command: &'a str,
-    pub args: &'a [String],
-    pub cwd: Option<&'a str>,
-    pub env: &'a BTreeMap<String, SecretString>,
-    /// The folder of the MCP bundle whose manifest has this command line.
-    pub bundle: Option<&'a str>,
-}
 
 /// What has to live as long as the process.
 pub(super) struct Confinement {
@@ -242,26 +230,4 @@ pub(in crate::upstream) async fn locked_versions(
             .unwrap_or_else(|| versions::package_in(&runner, &lock.text)),
         all: versions::by_name(runner.tool, &lock.text),
     })
-}
-
-/// The third part of the result has to live as long as the process.
-async fn start(
-    files: &ServerFiles,
-    mut request: Request,
-    log: &Arc<LogRing>,
-) -> Result<(ProcessTree, Pipes, (Running, Temporary)), String> {
-    let scratch = files.temporary();
-    let scratch = scratch.map_err(|error| format!("cannot create a temporary folder: {error}"))?;
-    request.scratch.clone_from(&scratch.0);
-    let (log, is_installation) = (Arc::clone(log), request.installs_in.is_some());
-    let on_refusal = Arc::new(move |refusal: troupe_sandbox::Refusal| match is_installation {
-        // The permissions of the server do not apply to its installation.
-        true => log.warn(&format!("the installation cannot use {}", refusal.subject())),
-        false => log.refused(refusal),
-    });
-    let launch = files.launcher.prepare(request, on_refusal).await?;
-    let (program, args) = launch.command();
-    let (tree, pipes) = process::spawn_bare(program, |process| process.args(args))?;
-    let running = launch.complete(tree.id()).await?;
-    Ok((tree, pipes, (running, scratch)))
 }

@@ -9,7 +9,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use troupe_outbound::TestFiles;
 use troupe_sandbox::{Request, WriteAccess, copy_missing};
 
-use crate::upstream::transport::stdio::server_files::{ServerFiles, Temporary};
+use troupe_processes::server_files::{ServerFiles, Temporary};
 
 /// Maximum size of an allowed path that a test copies.
 const COPIED_BYTES_MAX: u64 = 256 << 20;

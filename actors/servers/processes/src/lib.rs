@@ -1,0 +1,27 @@
+//! The child processes of servers and of their installations.
+//!
+//! # Layout
+//! - [`process`]: starts and signals a process with its descendants; [`confined`]: the same in a sandbox
+//! - [`environment`]: the variables that it inherits; [`server_files`]: its folders
+//! - [`single_process`]: one process at a time; [`orphans`]: ends processes that outlive their node
+
+pub mod confined;
+pub mod environment;
+pub mod orphans;
+pub mod process;
+pub mod server_files;
+pub mod single_process;
+
+use std::collections::BTreeMap;
+
+use secrecy::SecretString;
+
+/// The command line of a server.
+pub struct CommandLine<'a> {
+    pub command: &'a str,
+    pub args: &'a [String],
+    pub cwd: Option<&'a str>,
+    pub env: &'a BTreeMap<String, SecretString>,
+    /// The folder of the MCP bundle whose manifest has this command line.
+    pub bundle: Option<&'a str>,
+}

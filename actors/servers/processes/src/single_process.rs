@@ -1,0 +1,131 @@
+//! Prevents a server from running twice at once: a new process starts when the last one has ended, unless that still
+//! answers calls.
+
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
+
+use parking_lot::Mutex;
+use tokio::io::AsyncRead;
+use tokio::sync::{OwnedSemaphorePermit, Semaphore, watch};
+use tokio_util::io::InspectReader;
+
+use super::process::{GroupSignal, signal_group};
+
+/// Allows a server one process at a time.
+#[derive(Debug)]
+pub struct SingleProcess {
+    permits: Arc<Semaphore>,
+    /// The running processes: the last one, and replaced ones that still answer calls.
+    running: watch::Sender<Vec<u32>>,
+    output_bytes: AtomicU64,
+}
+
+/// A process that runs until this is dropped.
+#[derive(Debug)]
+pub struct RunningProcess {
+    single_process: Arc<SingleProcess>,
+    process: u32,
+}
+
+/// The permit of one process.
+#[derive(Debug, Clone)]
+pub struct ProcessPermit(Arc<Mutex<Option<OwnedSemaphorePermit>>>);
+
+impl Default for SingleProcess {
+    fn default() -> Self {
+        Self {
+            permits: Arc::new(Semaphore::new(1)),
+            running: watch::Sender::new(Vec::new()),
+            output_bytes: AtomicU64::new(0),
+        }
+    }
+}
+
+impl SingleProcess {
+    /// Waits until the last process has ended or returned its permit.
+    pub async fn permit(&self) -> ProcessPermit {
+        // The semaphore is never closed.
+        let permit = Arc::clone(&self.permits).acquire_owned().await.ok();
+        ProcessPermit(Arc::new(Mutex::new(permit)))
+    }
+
+    /// Records that a process has started.
+    pub fn started(self: &Arc<Self>, process: Option<u32>) -> RunningProcess {
+        let process = process.unwrap_or(0);
+        self.running.send_modify(|running| running.push(process));
+        RunningProcess {
+            single_process: Arc::clone(self),
+            process,
+        }
+    }
+
+    /// Waits until no process runs, replaced ones included.
+    pub async fn ended(&self) {
+        // The semaphore is never closed.
+        let _ = self.permits.acquire().await;
+        let mut running = self.running.subscribe();
+        // The sender lives as long as this.
+        let _ = running.wait_for(|running| running.is_empty()).await;
+    }
+
+    /// The IDs of the running processes, the latest last.
+    pub fn ids(&self) -> Vec<u32> {
+        self.running.borrow().clone()
+    }
+
+    /// Standard output or error of a process, which adds to [`output_bytes`](Self::output_bytes).
+    pub fn counted(&self, output: impl AsyncRead + Unpin) -> impl AsyncRead + Unpin {
+        InspectReader::new(output, |bytes: &[u8]| {
+            self.output_bytes.fetch_add(bytes.len() as u64, Ordering::Relaxed);
+        })
+    }
+
+    /// What the processes have written to Troupe, and so not to a file.
+    pub fn output_bytes(&self) -> u64 {
+        self.output_bytes.load(Ordering::Relaxed)
+    }
+
+    /// Kills all processes, and all that they started.
+    pub fn kill(&self) {
+        for process in self.running.borrow().iter().filter(|process| **process != 0) {
+            signal_group(*process, GroupSignal::Kill);
+        }
+    }
+}
+
+impl Drop for RunningProcess {
+    fn drop(&mut self) {
+        self.single_process.running.send_modify(|running| {
+            if let Some(at) = running.iter().position(|process| *process == self.process) {
+                running.remove(at);
+            }
+        });
+    }
+}
+
+impl ProcessPermit {
+    /// Allows the next process to start.
+    pub fn release(&self) {
+        self.0.lock().take();
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use futures::FutureExt;
+
+    use super::*;
+
+    #[tokio::test]
+    async fn replaced_processes_are_waited_for_too() {
+        let processes = Arc::new(SingleProcess::default());
+        let permit = processes.permit().await;
+        let replaced = processes.started(None);
+        permit.release();
+        let (permit, last) = (processes.permit().await, processes.started(None));
+        drop((permit, last));
+        assert!(processes.ended().now_or_never().is_none());
+        drop(replaced);
+        assert!(processes.ended().now_or_never().is_some());
+    }
+}
