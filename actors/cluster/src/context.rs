@@ -16,11 +16,12 @@ use troupe_protocol::id::NodeId;
 
 use super::admission::Admission;
 use super::error::ClusterError;
-use super::host::{EntityContext, Hosts, ObserveHost, ObserveTopic, Parts};
+use super::host::{EntityContext, Hosts, Parts};
 use super::lease_clock::LeaseClock;
 use super::link::{LinksHandle, ServiceError};
 use super::log::LogHandle;
 use super::view::{ActorLocation, View};
+use crate::rpc::RawHandler;
 use troupe_runtime::{Deadline, trace};
 
 /// What the parts of the cluster on this node have in common.
@@ -31,7 +32,7 @@ pub(super) struct ClusterContext {
     /// The current epoch, and whether a lease is held; sent again whenever the owner of an address may have changed.
     pub epochs: watch::Sender<(Epoch, bool)>,
     pub hosts: Hosts,
-    pub observers: RwLock<BTreeMap<ObserveTopic, Arc<dyn ObserveHost>>>,
+    pub handlers: RwLock<BTreeMap<&'static str, RawHandler>>,
     /// How other nodes are reached; nothing in tests of a node alone.
     pub reach: OnceLock<Reach>,
     pub before_removal: RwLock<Vec<BeforeRemoval>>,
@@ -76,7 +77,7 @@ impl ClusterContext {
             lease: LeaseClock::default(),
             epochs: watch::Sender::new((view.epoch(), false)),
             hosts: Hosts::new(),
-            observers: RwLock::new(BTreeMap::new()),
+            handlers: RwLock::new(BTreeMap::new()),
             reach: OnceLock::new(),
             before_removal: RwLock::default(),
             refreshes: RwLock::default(),
@@ -148,20 +149,19 @@ impl ClusterContext {
     }
 
     /// Answers requests about this node.
-    pub fn observe_here(
+    pub fn serve_here(
         &self,
-        topic: &ObserveTopic,
+        method: &str,
         question: Bytes,
         context: EntityContext,
     ) -> BoxFuture<'static, Result<Bytes, ServiceError>> {
-        let observer = self.observers.read().get(topic).cloned();
-        match observer {
-            Some(observer) => observer.ask(question, context),
+        let handler = self.handlers.read().get(method).cloned();
+        match handler {
+            Some(handler) => handler(question, context),
             None => {
                 let detail = format!(
                     "node {} does not support the request {:?} yet; retry later, or upgrade the node",
-                    self.node_id,
-                    topic.as_str()
+                    self.node_id, method
                 );
                 Box::pin(async { Err(ServiceError::new(Code::NotFound, detail)) })
             }

@@ -20,7 +20,7 @@ use troupe_store::{Store, StoreError, TypedTree};
 use crate::admission::Admission;
 use crate::connectivity;
 use crate::context::{ClusterContext, Reach};
-use crate::dispatcher::{Answerer, EntityContext, EntityService, ObserveService, ObserveTopic, encode};
+use crate::dispatcher::{Answerer, EntityContext, EntityService, ObserveService, encode};
 use crate::entrance::{self, EntranceParts, MembersOnly};
 use crate::handle::ClusterHandle;
 use crate::identity::{
@@ -33,6 +33,7 @@ use crate::membership::{self, DetectionTiming, MembershipHandle};
 use crate::placement;
 use crate::propagation::{self, Replication};
 use crate::reception::Reception;
+use crate::rpc;
 use crate::trust::Trust;
 
 /// What a node brings into its cluster.
@@ -345,35 +346,30 @@ fn connectivity_child(parts: &ClusterParts, handle: &ClusterHandle) -> ChildSpec
 
 /// Answers what other nodes ask about this one.
 fn observe(handle: &ClusterHandle, log: &LogHandle) {
-    observe_placed(handle);
-    observe_finishing(handle);
+    serve_placed_counts(handle);
+    serve_finish_work(handle);
     propagation::serve(handle, log);
     lease::serve_leaders(handle, log);
 }
 
-fn observe_placed(handle: &ClusterHandle) {
-    let shared = handle.shared.downgrade();
-    let answer = move |_, _: EntityContext| -> futures::future::BoxFuture<'static, _> {
-        let counts = shared.upgrade().map(|shared| shared.hosts.counts());
-        let counts = counts.unwrap_or_default();
-        Box::pin(async move { encode(&counts) })
-    };
-    handle.observe(ObserveTopic::PLACED, Arc::new(answer));
+fn serve_placed_counts(handle: &ClusterHandle) {
+    handle.serve_with(
+        rpc::PLACED_COUNTS,
+        &handle.shared.to_arc(),
+        |shared, (), _| async move { Ok(shared.hosts.counts()) },
+    );
 }
 
 /// Has this node finish its running work when another node is about to drain it.
-fn observe_finishing(handle: &ClusterHandle) {
-    let shared = handle.shared.downgrade();
-    let answer = move |_, context: EntityContext| -> futures::future::BoxFuture<'static, _> {
-        let (shared, deadline) = (shared.upgrade(), context.deadline);
-        Box::pin(async move {
-            if let Some(shared) = shared {
-                shared.hosts.finish_work(deadline).await;
-            }
-            encode(&true)
-        })
-    };
-    handle.observe(ObserveTopic::FINISH_WORK, Arc::new(answer));
+fn serve_finish_work(handle: &ClusterHandle) {
+    handle.serve_with(
+        rpc::FINISH_WORK,
+        &handle.shared.to_arc(),
+        |shared, (), context| async move {
+            shared.hosts.finish_work(context.deadline).await;
+            Ok(true)
+        },
+    );
 }
 
 impl ClusterHandle {

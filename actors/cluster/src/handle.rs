@@ -13,10 +13,13 @@ use troupe_protocol::id::NodeId;
 use troupe_protocol::wire;
 
 use super::context::{BeforeRemoval, ClusterContext, answer_in_time};
-use super::dispatcher::{EntityStream, decoded, observe_there};
+use super::dispatcher::{EntityStream, call_node, decoded};
 use super::error::ClusterError;
-use super::host::{EntityHost, ObserveHost, ObserveTopic, PARTS_WAITING_MAX, Parts, PlacedCounts};
+use super::host::{EntityHost, PARTS_WAITING_MAX, Parts, PlacedCounts};
 use super::view::ActorLocation;
+use crate::host::{EntityContext, EntityRequest};
+use crate::link::ServiceError;
+use crate::rpc::{RawHandler, Rpc, raw_handler};
 use troupe_runtime::{Deadline, OpaqueArc};
 
 /// The cluster, for the other parts of this node. Cheap to clone.
@@ -133,13 +136,44 @@ impl ClusterHandle {
     }
 
     /// Names what runs the placed actors of a kind on this node.
-    pub fn host(&self, kind: EntityKind, host: Arc<dyn EntityHost>) {
+    pub fn host(&self, kind: EntityKind, host: Arc<impl EntityHost>) {
         self.shared.hosts.add(kind, host);
     }
 
-    /// Names what other nodes may look at here.
-    pub fn observe(&self, topic: ObserveTopic, host: Arc<dyn ObserveHost>) {
-        self.shared.observers.write().insert(topic, host);
+    /// Serves a method to all nodes.
+    pub fn serve<Request, Response, Responding>(
+        &self,
+        rpc: Rpc<Request, Response>,
+        handler: impl Fn(Request, EntityContext) -> Responding + Send + Sync + 'static,
+    ) where
+        Request: DeserializeOwned + Send + 'static,
+        Response: Serialize,
+        Responding: Future<Output = Result<Response, ServiceError>> + Send + 'static,
+    {
+        self.serve_bytes(rpc.method(), raw_handler(handler));
+    }
+
+    /// Serves a method for as long as `owner` exists. The cluster does not keep it alive, so the owner may hold the cluster.
+    pub fn serve_with<Owner: Send + Sync + 'static, Request, Response, Responding>(
+        &self,
+        rpc: Rpc<Request, Response>,
+        owner: &Arc<Owner>,
+        handler: impl Fn(Arc<Owner>, Request, EntityContext) -> Responding + Send + Sync + 'static,
+    ) where
+        Request: DeserializeOwned + Send + 'static,
+        Response: Serialize,
+        Responding: Future<Output = Result<Response, ServiceError>> + Send + 'static,
+    {
+        let owner = Arc::downgrade(owner);
+        self.serve(rpc, move |request, context| {
+            let responding = owner.upgrade().map(|owner| handler(owner, request, context));
+            async move { responding.ok_or_else(ServiceError::stopping)?.await }
+        });
+    }
+
+    /// As [`serve`](Self::serve), for a released method whose responses have several encodings.
+    pub fn serve_bytes(&self, method: &'static str, handler: RawHandler) {
+        self.shared.handlers.write().insert(method, handler);
     }
 
     /// Sets the work that precedes the removal of a member. If it fails, the member stays.
@@ -156,12 +190,12 @@ impl ClusterHandle {
     ///
     /// # Errors
     /// [`ClusterError`]; never later than the deadline.
-    pub async fn ask<Q: Serialize, A: DeserializeOwned>(
+    pub async fn ask<Q: EntityRequest>(
         &self,
         address: &Address,
         question: &Q,
         deadline: Deadline,
-    ) -> Result<A, ClusterError> {
+    ) -> Result<Q::Response, ClusterError> {
         let question = encoded(question)?;
         decoded(&self.ask_bytes(address, question, deadline).await?)
     }
@@ -170,7 +204,7 @@ impl ClusterHandle {
     ///
     /// # Errors
     /// [`ClusterError`]; never later than the deadline.
-    pub fn ask_bytes<'a>(
+    fn ask_bytes<'a>(
         &'a self,
         address: &'a Address,
         question: Bytes,
@@ -183,12 +217,12 @@ impl ClusterHandle {
     ///
     /// # Errors
     /// When the question cannot travel; all else comes from the stream.
-    pub fn stream<Q: Serialize, P: DeserializeOwned, A: DeserializeOwned>(
+    pub fn stream<Q: EntityRequest>(
         &self,
         address: &Address,
         question: &Q,
         deadline: Deadline,
-    ) -> Result<EntityStream<P, A>, ClusterError> {
+    ) -> Result<EntityStream<Q::Partial, Q::Response>, ClusterError> {
         let question = encoded(question)?;
         let (parts, received) = mpsc::channel(PARTS_WAITING_MAX);
         let (shared, address) = (self.shared.clone(), address.clone());
@@ -203,12 +237,12 @@ impl ClusterHandle {
     pub async fn ask_node<Q: Serialize, A: DeserializeOwned>(
         &self,
         node: NodeId,
-        topic: ObserveTopic,
+        rpc: Rpc<Q, A>,
         question: &Q,
         deadline: Deadline,
     ) -> Result<A, ClusterError> {
         let answer = self
-            .ask_node_bytes(node, &topic, encoded(question)?, deadline)
+            .ask_node_bytes(node, rpc.method(), encoded(question)?, deadline)
             .await?;
         decoded(&answer)
     }
@@ -220,31 +254,31 @@ impl ClusterHandle {
     pub fn ask_node_bytes<'a>(
         &'a self,
         node: NodeId,
-        topic: &'a ObserveTopic,
+        method: &'a str,
         question: Bytes,
         deadline: Deadline,
     ) -> BoxFuture<'a, Result<Bytes, ClusterError>> {
-        Box::pin(self.answer_of_node(node, topic, question, deadline))
+        Box::pin(self.answer_of_node(node, method, question, deadline))
     }
 
     async fn answer_of_node(
         &self,
         node: NodeId,
-        topic: &ObserveTopic,
+        method: &str,
         question: Bytes,
         deadline: Deadline,
     ) -> Result<Bytes, ClusterError> {
         #[cfg(any(test, feature = "testkit"))]
-        if let Some(answer) = super::testkit::carry_to(node, topic, question.clone(), deadline).await {
+        if let Some(answer) = super::testkit::carry_to(node, method, question.clone(), deadline).await {
             return answer;
         }
         if node == self.shared.node_id {
             let context = self.shared.context(deadline, Parts::ignored());
-            let answer = self.shared.observe_here(topic, question, context);
+            let answer = self.shared.serve_here(method, question, context);
             return answer_in_time(answer, deadline).await;
         }
         let reach = self.shared.reach_of(node)?;
-        observe_there(reach, node, topic, &question, deadline).await
+        call_node(reach, node, method, &question, deadline).await
     }
 }
 

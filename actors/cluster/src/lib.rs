@@ -11,6 +11,7 @@
 //! - [`link`]: how nodes talk: one session to every other node, asks, tells and streams with deadlines
 //! - [`log`]: what all nodes agree on: records and the membership, in one order
 //! - [`dispatcher`]: a question finds the placed actor it is for, on whatever node; `host`: what answers there
+//! - `rpc`: the methods that a node serves to other nodes
 //! - `view`: which addresses this node may act for; [`placement`]: tells the hosts when that changes
 //! - [`lease`]: who may act at all, and when a former owner surely does no more; `lease_clock`: until when this node may
 //! - `propagation`: a change is answered once all nodes show it
@@ -50,6 +51,7 @@ pub mod placement;
 mod propagation;
 mod reception;
 pub mod retry_budget;
+mod rpc;
 pub mod shared_status;
 mod status;
 #[cfg(any(test, feature = "testkit"))]
@@ -66,9 +68,10 @@ pub use dispatcher::{EntityStream, Streamed};
 pub use error::ClusterError;
 pub use family::{ClusterParts, ClusterSettings, ClusterStartError, StartedCluster, start};
 pub use handle::ClusterHandle;
-pub use host::{EntityContext, EntityHost, ObserveHost, ObserveTopic, Parts};
+pub use host::{EntityContext, EntityHost, EntityRequest, Parts};
 pub use link::ServiceError;
 pub use propagation::with_unconfirmed_nodes;
+pub use rpc::{FINISH_REQUESTS, Rpc};
 pub use timing::Timing;
 pub use view::{ActorLocation, Nowhere};
 

@@ -11,12 +11,12 @@ use troupe_protocol::wire::AsJson;
 
 use super::admission::Invited;
 use super::context::Reach;
-use super::dispatcher::ObserveTopic;
 use super::error::ClusterError;
 use super::handle::ClusterHandle;
 use super::link::{LinksHandle, ServiceError};
 use super::log::{LogError, LogHandle, MemberCommand};
 use super::placement::PlacedCounts;
+use crate::rpc;
 use troupe_runtime::Deadline;
 
 /// How long other nodes may take to say how many placed actors they run.
@@ -45,7 +45,7 @@ impl ClusterHandle {
         node: NodeId,
         deadline: Deadline,
     ) -> Result<PlacedCounts, ClusterError> {
-        self.ask_node(node, ObserveTopic::PLACED, &(), deadline).await
+        self.ask_node(node, rpc::PLACED_COUNTS, &(), deadline).await
     }
 
     /// The permanent, unique identifier of this cluster.
@@ -96,7 +96,7 @@ impl ClusterHandle {
         if self.state_to_drain(node)? == MemberState::Up {
             // At least half of the time remains for the hand-over.
             let within = Deadline::within((deadline.remaining() / 2).min(FINISH_WITHIN_MAX));
-            let finished = self.ask_node::<_, bool>(node, ObserveTopic::FINISH_WORK, &(), within);
+            let finished = self.ask_node(node, rpc::FINISH_WORK, &(), within);
             if let Err(error) = finished.await {
                 tracing::debug!(%node, %error, "draining a node before all of its running work has finished");
             }
@@ -290,7 +290,7 @@ impl ClusterHandle {
             self.drain(node, deadline).await?;
             self.check_drained(node)?;
             let within = Deadline::within((deadline.remaining() / 2).min(FINISH_WITHIN_MAX));
-            let finished = self.ask_node::<_, bool>(node, ObserveTopic::FINISH_REQUESTS, &(), within);
+            let finished = self.ask_node(node, rpc::FINISH_REQUESTS, &(), within);
             if let Err(error) = finished.await {
                 tracing::debug!(%node, %error, "removing a node before all forwarded requests have been answered");
             }

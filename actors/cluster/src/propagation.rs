@@ -24,9 +24,10 @@ use troupe_store::{RecordBatch, WriteError};
 
 use crate::context::{ClusterContext, RefreshView};
 use crate::handle::ClusterHandle;
-use crate::host::{EntityContext, ObserveTopic, decode, encode};
+use crate::host::{EntityContext, decode, encode};
 use crate::link::ServiceError;
 use crate::log::LogHandle;
+use crate::rpc;
 
 /// Longest wait for a node that does not answer. It is declared down soon after, and then no longer asked.
 const SHOWN_WITHIN: Duration = Duration::from_millis(500);
@@ -82,7 +83,7 @@ impl ClusterHandle {
         let others = others.filter(|member| member.id != self.node_id());
         let deadline = Deadline::within(self.with_stall(SHOWN_WITHIN));
         let asked = others.map(|member| async move {
-            let shown = self.ask_node::<u64, ()>(member.id, ObserveTopic::SHOWN, &applied, deadline);
+            let shown = self.ask_node(member.id, rpc::WAIT_FOR_APPLIED, &applied, deadline);
             let has_confirmed = member.state != MemberState::Down && shown.await.is_ok();
             (!has_confirmed).then(|| member.name.clone())
         });
@@ -103,10 +104,9 @@ impl ClusterContext {
 /// Answers other nodes once this one shows as many entries of the log as they have applied.
 pub(super) fn serve(handle: &ClusterHandle, log: &LogHandle) {
     let (shared, log) = (handle.shared.downgrade(), log.clone());
-    let answer = move |question: Bytes, context: EntityContext| -> BoxFuture<'static, _> {
+    handle.serve(rpc::WAIT_FOR_APPLIED, move |wanted, context| {
         let (shared, mut applied) = (shared.clone(), log.applied());
-        Box::pin(async move {
-            let wanted: u64 = decode(&question)?;
+        async move {
             let has_applied = applied.wait_for(|applied| *applied >= wanted);
             let is_stopping = || ServiceError::new(Code::NoQuorum, "this node is stopping");
             match tokio::time::timeout_at(context.deadline.instant(), has_applied).await {
@@ -121,8 +121,7 @@ pub(super) fn serve(handle: &ClusterHandle, log: &LogHandle) {
             }
             let shared = shared.upgrade().ok_or_else(is_stopping)?;
             shared.refresh_views().await;
-            encode(&())
-        })
-    };
-    handle.observe(ObserveTopic::SHOWN, Arc::new(answer));
+            Ok(())
+        }
+    });
 }

@@ -19,8 +19,9 @@ use tokio::time::Instant;
 use troupe_protocol::cluster::MemberState;
 use troupe_protocol::id::NodeId;
 
-use super::dispatcher::{EntityContext, ObserveTopic, decode, encode};
+use super::dispatcher::{EntityContext, decode, encode};
 use super::{ClusterHandle, ServiceError};
+use crate::rpc::Rpc;
 use troupe_runtime::Deadline;
 
 /// Keys that are kept; the one that has not changed for longest goes first.
@@ -82,6 +83,9 @@ impl Default for SharedStatus {
         }
     }
 }
+
+/// The method by which other nodes read a status.
+pub type StatusRpc = Rpc<Since, Page>;
 
 impl SharedStatus {
     /// Lets the others know. A text that is too long is left out.
@@ -148,19 +152,13 @@ impl SharedStatus {
         }
     }
 
-    /// Answers other nodes under this topic.
-    pub fn serve(self: &Arc<Self>, cluster: &ClusterHandle, topic: ObserveTopic) {
+    /// Answers other nodes under this rpc.
+    pub fn serve(self: &Arc<Self>, cluster: &ClusterHandle, rpc: StatusRpc) {
         let shared_status = Arc::clone(self);
-        let answer = move |question: Bytes,
-                           context: EntityContext|
-              -> BoxFuture<'static, Result<Bytes, ServiceError>> {
+        cluster.serve(rpc, move |since, context| {
             let shared_status = Arc::clone(&shared_status);
-            Box::pin(async move {
-                let since = decode(&question)?;
-                encode(&shared_status.next(since, context.deadline).await)
-            })
-        };
-        cluster.observe(topic, Arc::new(answer));
+            async move { Ok(shared_status.next(since, context.deadline).await) }
+        });
     }
 }
 
@@ -190,7 +188,7 @@ pub trait Reader: Send + Sync + 'static {
 }
 
 /// Reads the status of all other members. Never ends; the caller owns the task.
-pub async fn read_all(cluster: ClusterHandle, topic: ObserveTopic, reader: Arc<dyn Reader>) {
+pub async fn read_all(cluster: ClusterHandle, rpc: StatusRpc, reader: Arc<dyn Reader>) {
     let mut epochs = cluster.epochs();
     let mut tasks = JoinSet::new();
     let mut reading: HashMap<NodeId, AbortHandle> = HashMap::new();
@@ -203,9 +201,9 @@ pub async fn read_all(cluster: ClusterHandle, topic: ObserveTopic, reader: Arc<d
             }
         }
         for node in others {
-            reading.entry(node).or_insert_with(|| {
-                tasks.spawn(read(cluster.clone(), node, topic.clone(), Arc::clone(&reader)))
-            });
+            reading
+                .entry(node)
+                .or_insert_with(|| tasks.spawn(read(cluster.clone(), node, rpc, Arc::clone(&reader))));
         }
         tokio::select! {
             changed = epochs.changed() => if changed.is_err() {
@@ -239,24 +237,21 @@ fn others_alive(cluster: &ClusterHandle) -> HashSet<NodeId> {
 }
 
 /// Reads the status of one node. Never ends. After a panic of the reader, reads from the beginning.
-async fn read(cluster: ClusterHandle, node: NodeId, topic: ObserveTopic, reader: Arc<dyn Reader>) {
+async fn read(cluster: ClusterHandle, node: NodeId, rpc: StatusRpc, reader: Arc<dyn Reader>) {
     loop {
-        let pages = AssertUnwindSafe(read_pages(&cluster, node, &topic, reader.as_ref()));
+        let pages = AssertUnwindSafe(read_pages(&cluster, node, rpc, reader.as_ref()));
         if pages.catch_unwind().await.is_err() {
-            tracing::error!(%node, topic = topic.as_str(), "the task that reads the status of another node panicked and restarts");
+            tracing::error!(%node, topic = rpc.method(), "the task that reads the status of another node panicked and restarts");
         }
         tokio::time::sleep(RETRY_AFTER).await;
     }
 }
 
-async fn read_pages(cluster: &ClusterHandle, node: NodeId, topic: &ObserveTopic, reader: &dyn Reader) {
+async fn read_pages(cluster: &ClusterHandle, node: NodeId, rpc: StatusRpc, reader: &dyn Reader) {
     let mut since = Since::default();
     loop {
         let deadline = Deadline::within(WAIT_MAX + WAIT_MARGIN);
-        match cluster
-            .ask_node::<_, Page>(node, topic.clone(), &since, deadline)
-            .await
-        {
+        match cluster.ask_node(node, rpc, &since, deadline).await {
             Ok(page) => {
                 since = page.now;
                 if page.is_beginning || !page.entries.is_empty() {
@@ -264,7 +259,7 @@ async fn read_pages(cluster: &ClusterHandle, node: NodeId, topic: &ObserveTopic,
                 }
             }
             Err(error) => {
-                tracing::trace!(%node, topic = topic.as_str(), %error, "cannot read the shared status of a node; trying again");
+                tracing::trace!(%node, topic = rpc.method(), %error, "cannot read the shared status of a node; trying again");
                 tokio::time::sleep(RETRY_AFTER.mul_f64(0.5 + fastrand::f64())).await;
             }
         }
@@ -282,14 +277,14 @@ mod tests {
     use crate::testkit::Net;
     use troupe_runtime::testkit::{PATIENCE, eventually, soon};
 
-    const TOPIC: ObserveTopic = ObserveTopic::new("test");
+    const RPC: StatusRpc = StatusRpc::new("test");
 
     /// Two nodes, of which the first reads the status of the second.
     fn read_by(reader: Arc<dyn Reader>) -> (Net, JoinSet<()>) {
         let net = Net::new(2, 2);
-        Arc::new(SharedStatus::default()).serve(&net.node(1), TOPIC);
+        Arc::new(SharedStatus::default()).serve(&net.node(1), RPC);
         let mut tasks = JoinSet::new();
-        tasks.spawn(read_all(net.node(0), TOPIC, reader));
+        tasks.spawn(read_all(net.node(0), RPC, reader));
         (net, tasks)
     }
 

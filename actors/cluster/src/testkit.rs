@@ -18,7 +18,7 @@ use ulid::Ulid;
 
 use super::context::ClusterContext;
 use super::view::{ActorLocation, Owners, View};
-use super::{ClusterError, ClusterHandle, ObserveTopic, Parts};
+use super::{ClusterError, ClusterHandle, Parts};
 use troupe_runtime::{Deadline, OpaqueArc};
 
 /// The way to a node.
@@ -183,13 +183,13 @@ pub(super) async fn carry(
 /// Carries a question about a node to it; nothing if it is not of such a cluster.
 pub(super) async fn carry_to(
     node: NodeId,
-    topic: &ObserveTopic,
+    method: &str,
     question: Bytes,
     deadline: Deadline,
 ) -> Option<Result<Bytes, ClusterError>> {
     let (there, cut) = wire_to(node)?;
     let context = there.context(deadline, Parts::ignored());
-    let answer = there.observe_here(topic, question, context);
+    let answer = there.serve_here(method, question, context);
     Some(tokio::select! {
         answer = answer => answer.map_err(ClusterError::Refused),
         () = cut.cancelled() => Err(ClusterError::Lost { node }),

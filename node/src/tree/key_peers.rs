@@ -6,8 +6,10 @@ use std::time::Duration;
 use bytes::Bytes;
 use futures::future::BoxFuture;
 use secrecy::{ExposeSecret, SecretString};
+use serde::{Deserialize, Deserializer, Serialize, Serializer};
+use troupe_cluster::Rpc;
 use troupe_cluster::dispatcher::{decode, encode};
-use troupe_cluster::{ClusterHandle, EntityContext, ObserveTopic, ServiceError};
+use troupe_cluster::{ClusterHandle, EntityContext, ServiceError};
 use troupe_protocol::cluster::Membership;
 use troupe_protocol::id::NodeId;
 use troupe_runtime::Deadline;
@@ -15,24 +17,22 @@ use troupe_secrets::vault::{KeyPeers, VaultKey};
 
 /// Question and answer are the texts of [`VaultKey::exchange`]. Only members have links, but a holder of the authority's key can
 /// pose as one: members renew their own certificates, so no node knows which one another has.
-const TOPIC: ObserveTopic = ObserveTopic::new("vault_keys");
+const RPC: Rpc<VaultKeys, VaultKeys> = Rpc::new("vault_keys");
 const ANSWERED_WITHIN: Duration = Duration::from_secs(5);
 
 /// Answers the other members, and returns the key that asks them.
 pub fn share(key: VaultKey, cluster: &ClusterHandle) -> VaultKey {
     let served = key.clone();
-    let answer = move |question: Bytes, _: EntityContext| -> BoxFuture<'static, _> {
+    cluster.serve(RPC, move |offered, _| {
         let key = served.clone();
-        Box::pin(async move {
-            let offered = SecretString::from(decode::<String>(&question)?);
-            let keys = key.exchange(offered.expose_secret()).await.map_err(|error| {
+        async move {
+            let keys = key.exchange(offered.0.expose_secret()).await.map_err(|error| {
                 tracing::warn!(%error, "cannot store the key of the secrets");
                 ServiceError::from(&error)
             })?;
-            encode(&keys.expose_secret())
-        })
-    };
-    cluster.observe(TOPIC, Arc::new(answer));
+            Ok(VaultKeys(keys))
+        }
+    });
     key.with_peers(Arc::new(Members(cluster.clone())))
 }
 
@@ -47,14 +47,24 @@ impl KeyPeers for Members {
 
     fn exchange(&self, node: NodeId, offered: SecretString) -> BoxFuture<'_, Option<SecretString>> {
         Box::pin(async move {
-            let question = encode(&offered.expose_secret()).ok()?;
-            let (topic, deadline) = (TOPIC, Deadline::within(self.0.with_stall(ANSWERED_WITHIN)));
-            let answer = self
-                .0
-                .ask_node_bytes(node, &topic, question, deadline)
-                .await
-                .ok()?;
-            decode::<String>(&answer).ok().map(SecretString::from)
+            let deadline = Deadline::within(self.0.with_stall(ANSWERED_WITHIN));
+            let keys = self.0.ask_node(node, RPC, &VaultKeys(offered), deadline).await;
+            keys.ok().map(|keys| keys.0)
         })
+    }
+}
+
+/// Travels as a string, and is wiped from memory when it is dropped.
+struct VaultKeys(SecretString);
+
+impl Serialize for VaultKeys {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        serializer.serialize_str(self.0.expose_secret())
+    }
+}
+
+impl<'de> Deserialize<'de> for VaultKeys {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        Ok(Self(String::deserialize(deserializer)?.into()))
     }
 }

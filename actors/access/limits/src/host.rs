@@ -13,7 +13,7 @@ use troupe_protocol::cluster::{EntityKind, Epoch};
 
 use crate::clock::now_ms;
 use crate::owner::{Count, Owner};
-use crate::shared::{LimitsContext, TOPIC};
+use crate::shared::{LimitsContext, RPC};
 use crate::wire::{Answer, Question};
 
 pub(super) struct LimitsHost {
@@ -37,15 +37,9 @@ impl LimitsHost {
         });
         let cluster = &context.cluster;
         cluster.host(EntityKind::Limit, Arc::<Self>::clone(&host));
-        let context = Arc::downgrade(context);
-        let answer = move |inquiry: Bytes, _: EntityContext| -> BoxFuture<'static, _> {
-            let context = context.upgrade();
-            Box::pin(async move {
-                let context = context.ok_or_else(ServiceError::stopping)?;
-                encode(&context.tell(decode(&inquiry)?))
-            })
-        };
-        cluster.observe(TOPIC, Arc::new(answer));
+        cluster.serve_with(RPC, context, |context, request, _| async move {
+            Ok(context.tell(request))
+        });
         host
     }
 
@@ -60,20 +54,21 @@ impl LimitsHost {
 }
 
 impl EntityHost for LimitsHost {
+    type Request = Question;
+
     fn ask(
         &self,
         key: String,
-        question: Bytes,
+        question: Question,
         context: EntityContext,
-    ) -> BoxFuture<'static, Result<Bytes, ServiceError>> {
+    ) -> BoxFuture<'static, Result<Answer, ServiceError>> {
         let limits = self.context.upgrade();
         let count = Arc::clone(self.counts.lock().entry(key.clone()).or_default());
         let changed_at = self.changed_at.load(Ordering::Relaxed);
         Box::pin(async move {
             let limits = limits.ok_or_else(ServiceError::stopping)?;
-            let question: Question = decode(&question)?;
             let Some(quantity) = limits.quantity_of(&key) else {
-                return encode(&Answer::UnknownLimit);
+                return Ok(Answer::UnknownLimit);
             };
             let owner = Owner {
                 limits: &limits,
@@ -82,7 +77,7 @@ impl EntityHost for LimitsHost {
                 deadline: context.deadline,
             };
             let answered = owner.answer(&mut *count.lock().await, quantity, &question).await;
-            encode(&answered.map_err(|error| ServiceError::from(&error))?)
+            answered.map_err(|error| ServiceError::from(&error))
         })
     }
 

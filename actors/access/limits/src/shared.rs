@@ -6,7 +6,8 @@ use std::time::Duration;
 use arc_swap::ArcSwap;
 use futures::StreamExt;
 use futures::future::join_all;
-use troupe_cluster::{ClusterHandle, ObserveTopic};
+use troupe_cluster::ClusterHandle;
+use troupe_cluster::Rpc;
 use troupe_protocol::cluster::{Address, EntityKind};
 use troupe_protocol::id::NodeId;
 use troupe_runtime::Deadline;
@@ -82,7 +83,7 @@ impl LimitsContext {
         let question = account.question(asked_at, units);
         let address = Address::new(EntityKind::Limit, account.key.as_str());
         let deadline = Deadline::within(self.cluster.with_failover(ANSWERED_WITHIN));
-        match self.cluster.ask::<_, Answer>(&address, &question, deadline).await {
+        match self.cluster.ask(&address, &question, deadline).await {
             Ok(answer) => {
                 account.answered(asked_at, &question, answer);
                 Some(answer)
@@ -127,7 +128,7 @@ impl LimitsContext {
         let asked = nodes.len();
         let told = nodes
             .into_iter()
-            .map(|node| self.cluster.ask_node(node, TOPIC, inquiry, deadline));
+            .map(|node| self.cluster.ask_node(node, RPC, inquiry, deadline));
         let told: Vec<Told> = join_all(told).await.into_iter().filter_map(Result::ok).collect();
         let is_complete = told.len() == asked;
         (told, is_complete)
@@ -149,4 +150,4 @@ impl LimitsContext {
 }
 
 /// What other nodes ask this one about its part in counts.
-pub(super) const TOPIC: ObserveTopic = ObserveTopic::new("limits");
+pub(super) const RPC: Rpc<Inquiry, Told> = Rpc::new("limits");

@@ -128,9 +128,7 @@ impl LimitsHandle {
         let cluster = &self.context.cluster;
         let address = Address::new(EntityKind::Limit, key);
         let deadline = Deadline::within(cluster.with_stall(ANSWERED_WITHIN));
-        let answer = cluster
-            .ask::<_, Answer>(&address, &Question::Renewal, deadline)
-            .await;
+        let answer = cluster.ask(&address, &Question::Renewal, deadline).await;
         let (units, renewed_in_ms) = match answer.ok()? {
             Answer::Renewal { units, renewed_in_ms } => (units, (units > 0).then_some(renewed_in_ms)),
             Answer::InUse { units } => (units, None),

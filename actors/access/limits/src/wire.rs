@@ -1,6 +1,7 @@
 //! Messages between nodes about limits. Pinned, because nodes of two releases run side by side.
 
 use serde::{Deserialize, Serialize};
+use troupe_cluster::EntityRequest;
 use troupe_protocol::id::NodeId;
 
 /// One start of a node: what it has borrowed ends with it.
@@ -22,6 +23,11 @@ pub enum Question {
     Renewal,
     /// Answered as `Renewal`.
     Spend(Spend),
+}
+
+impl EntityRequest for Question {
+    type Response = Answer;
+    type Partial = ();
 }
 
 /// Reports units that were spent without a loan. Reporting them again does no harm.

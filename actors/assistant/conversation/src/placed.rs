@@ -7,6 +7,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use futures::future::{BoxFuture, join_all};
 use serde::{Deserialize, Serialize};
+use troupe_cluster::EntityRequest;
 use troupe_protocol::access::Principal;
 use troupe_protocol::api::{ApprovalDecision, FormReply};
 use troupe_protocol::cluster::{Address, EntityKind, Epoch};
@@ -102,6 +103,11 @@ pub(super) enum ConversationRequest {
     AnswerForm { reply: AsJson<FormReply> },
 }
 
+impl EntityRequest for ConversationRequest {
+    type Response = Answered;
+    type Partial = Part;
+}
+
 /// The answer to a [`ConversationRequest`]. Travels as JSON: results of tools are any JSON.
 #[derive(Debug, Serialize, Deserialize)]
 pub(super) enum Answer {
@@ -179,7 +185,7 @@ impl ConversationsHandle {
     ) -> Result<Result<Answer, (Code, String)>, ClusterError> {
         let cluster = &self.shared.services.cluster;
         let deadline = Deadline::within(cluster.with_failover(super::handle::ANSWER_WITHIN));
-        let mut stream = cluster.stream::<_, Part, Answered>(&address_of(id), question, deadline)?;
+        let mut stream = cluster.stream(&address_of(id), question, deadline)?;
         let mut text = String::new();
         loop {
             let (piece, is_end) = match stream.next().await? {
@@ -345,12 +351,14 @@ impl ConversationsHost {
 }
 
 impl EntityHost for ConversationsHost {
+    type Request = ConversationRequest;
+
     fn ask(
         &self,
         key: String,
-        question: Bytes,
+        question: ConversationRequest,
         context: EntityContext,
-    ) -> BoxFuture<'static, Result<Bytes, ServiceError>> {
+    ) -> BoxFuture<'static, Result<Answered, ServiceError>> {
         let handle = self.handle();
         Box::pin(async move {
             let handle = handle.ok_or_else(ServiceError::stopping)?;
@@ -360,7 +368,7 @@ impl EntityHost for ConversationsHost {
                     format!("conversation {key:?} does not exist"),
                 )
             })?;
-            let answered = match decode(&question)? {
+            let answered = match question {
                 ConversationRequest::Watch => {
                     watch::serve(&handle, id, &context.parts).await;
                     Ok(Answer::Ended)
@@ -374,7 +382,7 @@ impl EntityHost for ConversationsHost {
                 },
                 Err(error) => Err((error.code(), error.to_string())),
             };
-            encode(&answered)
+            Ok(answered)
         })
     }
 

@@ -58,8 +58,7 @@ pub(super) async fn follow(conversations: ConversationsHandle, id: ConversationI
 async fn listen(conversations: &ConversationsHandle, id: ConversationId) -> Result<(), ClusterError> {
     let cluster = &conversations.shared.services.cluster;
     let deadline = Deadline::within(STREAM_TIME_MAX);
-    let mut stream =
-        cluster.stream::<_, Part, Answered>(&address_of(id), &ConversationRequest::Watch, deadline)?;
+    let mut stream = cluster.stream(&address_of(id), &ConversationRequest::Watch, deadline)?;
     let mut arriving = String::new();
     while conversations.shared.has_watchers(id) {
         match timeout(LOOK_EVERY, stream.next()).await {

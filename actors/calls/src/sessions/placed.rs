@@ -7,6 +7,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use futures::future::{BoxFuture, join_all};
 use tokio::time::{Instant, timeout};
+use troupe_cluster::EntityRequest;
 use troupe_cluster::dispatcher::Owned;
 use troupe_cluster::{ActorLocation, EntityContext, EntityHost, Nowhere, ServiceError};
 use troupe_protocol::cluster::{Address, EntityKind, Epoch};
@@ -275,19 +276,26 @@ impl SessionsHost {
     }
 }
 
+/// A session accepts requests from its client only.
+#[derive(serde::Serialize, serde::Deserialize)]
+pub(crate) enum NoRequest {}
+
+impl EntityRequest for NoRequest {
+    type Response = ();
+    type Partial = ();
+}
+
 impl EntityHost for SessionsHost {
+    type Request = NoRequest;
+
     /// Sessions are asked by HTTP, as their clients do.
     fn ask(
         &self,
-        key: String,
-        _: Bytes,
+        _: String,
+        request: NoRequest,
         _: EntityContext,
-    ) -> BoxFuture<'static, Result<Bytes, ServiceError>> {
-        let detail = format!(
-            "session {}… accepts requests from its client only",
-            key.get(..6).unwrap_or_default()
-        );
-        Box::pin(async { Err(ServiceError::new(Code::Internal, detail)) })
+    ) -> BoxFuture<'static, Result<(), ServiceError>> {
+        match request {}
     }
 
     fn settle(&self, _: Epoch, owned: Owned) -> BoxFuture<'static, ()> {

@@ -30,12 +30,13 @@ use troupe_runtime::{Actor, ActorError, ChildSpec, Context, Deadline, Mailbox, N
 
 use crate::context::{ClusterContext, Cut};
 use crate::handle::ClusterHandle;
-use crate::host::{EntityContext, ObserveTopic, encode};
+use crate::host::{EntityContext, encode};
 use crate::link::ServiceError;
+use crate::rpc::Rpc;
 use state::{Patience, gives_way_to};
 
 /// Answered with whether the node belongs to a majority that has declared the asking node down, a `bool`.
-const TOPIC: ObserveTopic = ObserveTopic::new("left_out");
+const RPC: Rpc<(), bool> = Rpc::new("left_out");
 const LOOK_EVERY: Duration = Duration::from_millis(500);
 const ANSWER_WITHIN: Duration = Duration::from_secs(1);
 /// Longer than two nodes that reach each other take to reconnect.
@@ -102,7 +103,7 @@ async fn look(cluster: &ClusterHandle) -> Option<Cut> {
     let deadline = Deadline::within(cluster.with_stall(ANSWER_WITHIN));
     let mut questions = Vec::new();
     for node in linked {
-        questions.push(cluster.ask_node::<(), bool>(node, TOPIC, &(), deadline));
+        questions.push(cluster.ask_node(node, RPC, &(), deadline));
     }
     let answers = join_all(questions).await;
     let is_left_out = answers.iter().any(|answer| matches!(answer, Ok(true)));
@@ -111,14 +112,9 @@ async fn look(cluster: &ClusterHandle) -> Option<Cut> {
 }
 
 fn serve(cluster: &ClusterHandle) {
-    let shared = cluster.shared.downgrade();
-    let answer = move |_: Bytes, context: EntityContext| -> BoxFuture<'static, Result<Bytes, ServiceError>> {
-        let is_left_out = shared
-            .upgrade()
-            .is_some_and(|shared| leaves_out(&shared, context.from));
-        Box::pin(async move { encode(&is_left_out) })
-    };
-    cluster.observe(TOPIC, Arc::new(answer));
+    cluster.serve_with(RPC, &cluster.shared.to_arc(), |shared, (), context| async move {
+        Ok(leaves_out(&shared, context.from))
+    });
 }
 
 fn leaves_out(shared: &ClusterContext, node: NodeId) -> bool {

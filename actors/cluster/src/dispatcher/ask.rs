@@ -10,7 +10,7 @@ use troupe_protocol::id::NodeId;
 use super::wire::{self, Head, Refusal};
 use crate::context::{ClusterContext, Reach};
 use crate::error::ClusterError;
-use crate::host::{ObserveTopic, Parts};
+use crate::host::Parts;
 use crate::link::{LinkError, Service, ServiceError, StreamItem};
 use crate::view::{ActorLocation, Nowhere};
 use troupe_runtime::{Deadline, boxed_future};
@@ -216,14 +216,14 @@ async fn stream(
 }
 
 /// Asks another node about itself.
-pub(crate) async fn observe_there(
+pub(crate) async fn call_node(
     reach: &Reach,
     node: NodeId,
-    topic: &ObserveTopic,
+    topic: &str,
     question: &[u8],
     deadline: Deadline,
 ) -> Result<Bytes, ClusterError> {
-    let message = wire::with_head(&topic.as_str(), question).map_err(ClusterError::Wire)?;
+    let message = wire::with_head(&topic, question).map_err(ClusterError::Wire)?;
     let answer = reach.links.ask(node, Service::Observe, message, deadline).await;
     answer.map_err(link_error)
 }

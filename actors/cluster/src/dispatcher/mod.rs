@@ -13,11 +13,9 @@ mod service;
 mod stream;
 mod wire;
 
-pub(crate) use ask::observe_there;
+pub(crate) use ask::call_node;
 pub(crate) use service::{Answerer, EntityService, ObserveService};
 
-pub use crate::host::{
-    EntityContext, EntityHost, NobodyListens, ObserveHost, ObserveTopic, Owned, Parts, decode, encode,
-};
+pub use crate::host::{EntityContext, EntityHost, NobodyListens, Owned, Parts, decode, encode};
 pub(crate) use stream::decoded;
 pub use stream::{EntityStream, Streamed};

@@ -11,7 +11,7 @@ use troupe_protocol::trace::{Outcome, TraceContext};
 
 use super::wire::{self, Head, Refusal};
 use crate::context::ClusterContext;
-use crate::host::{EntityContext, ObserveTopic, Parts};
+use crate::host::{EntityContext, Parts};
 use crate::link::{LinkContext, LinkService, ServiceError};
 use crate::view::{ActorLocation, Nowhere};
 use troupe_protocol::cluster::Address;
@@ -72,8 +72,7 @@ impl LinkService for ObserveService {
             let trace = context.trace;
             let context = entity_context(from, context);
             let title = topic.clone();
-            let topic = ObserveTopic::from_wire(topic);
-            let answer = answerer.shared.observe_here(&topic, question, context);
+            let answer = answerer.shared.serve_here(&topic, question, context);
             answerer.traced("observe", title, trace, answer).await
         })
     }

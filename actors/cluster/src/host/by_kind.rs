@@ -3,12 +3,20 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use bytes::Bytes;
+use futures::future::BoxFuture;
 use parking_lot::RwLock;
 use serde::{Deserialize, Serialize};
 use tokio::sync::watch;
+use troupe_protocol::cluster::Epoch;
 use troupe_protocol::cluster::{Address, EntityKind};
 
+use super::EntityContext;
 use super::EntityHost;
+use super::Owned;
+use super::decode;
+use super::encode;
+use crate::link::ServiceError;
 use crate::view::{ActorLocation, View};
 use troupe_runtime::Deadline;
 
@@ -25,8 +33,45 @@ impl PlacedCounts {
 
 /// The hosts of a node. They come one by one while the node starts.
 pub(crate) struct Hosts {
-    by_kind: RwLock<BTreeMap<EntityKind, Arc<dyn EntityHost>>>,
+    by_kind: RwLock<BTreeMap<EntityKind, Arc<dyn RawHost>>>,
     changes: watch::Sender<()>,
+}
+
+/// An [`EntityHost`] with encoded messages, so that hosts of all kinds have one type.
+pub(crate) trait RawHost: Send + Sync {
+    fn ask(
+        &self,
+        key: String,
+        request: Bytes,
+        context: EntityContext,
+    ) -> BoxFuture<'static, Result<Bytes, ServiceError>>;
+    fn settle(&self, epoch: Epoch, owned: Owned) -> BoxFuture<'static, ()>;
+    fn finish_work(&self, deadline: Deadline) -> BoxFuture<'static, ()>;
+    fn count(&self) -> usize;
+}
+
+impl<Host: EntityHost> RawHost for Host {
+    fn ask(
+        &self,
+        key: String,
+        request: Bytes,
+        context: EntityContext,
+    ) -> BoxFuture<'static, Result<Bytes, ServiceError>> {
+        let responding = decode(&request).map(|request| EntityHost::ask(self, key, request, context));
+        Box::pin(async move { encode(&responding?.await?) })
+    }
+
+    fn settle(&self, epoch: Epoch, owned: Owned) -> BoxFuture<'static, ()> {
+        EntityHost::settle(self, epoch, owned)
+    }
+
+    fn finish_work(&self, deadline: Deadline) -> BoxFuture<'static, ()> {
+        EntityHost::finish_work(self, deadline)
+    }
+
+    fn count(&self) -> usize {
+        EntityHost::count(self)
+    }
 }
 
 impl Hosts {
@@ -37,12 +82,12 @@ impl Hosts {
         }
     }
 
-    pub fn add(&self, kind: EntityKind, host: Arc<dyn EntityHost>) {
+    pub fn add(&self, kind: EntityKind, host: Arc<dyn RawHost>) {
         self.by_kind.write().insert(kind, host);
         self.changes.send_replace(());
     }
 
-    pub fn get(&self, kind: EntityKind) -> Option<Arc<dyn EntityHost>> {
+    pub fn get(&self, kind: EntityKind) -> Option<Arc<dyn RawHost>> {
         self.by_kind.read().get(&kind).cloned()
     }
 

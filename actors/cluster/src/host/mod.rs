@@ -1,7 +1,7 @@
-//! What answers for the placed actors of a kind on a node, and for what other nodes may look at.
+//! What answers for the placed actors of a kind on a node.
 //!
 //! # Layout
-//! - here: [`EntityHost`] and [`ObserveHost`], which answer; what a question comes with
+//! - here: [`EntityHost`], which answers an [`EntityRequest`]; what a request comes with
 //! - `by_kind`: the hosts of this node
 
 mod by_kind;
@@ -26,15 +26,24 @@ use troupe_runtime::Deadline;
 pub(crate) use by_kind::Hosts;
 pub use by_kind::PlacedCounts;
 
+/// A request to a placed actor. Its encoding and that of its response are released, and must not change.
+pub trait EntityRequest: Serialize + DeserializeOwned {
+    type Response: Serialize + DeserializeOwned + 'static;
+    /// What may arrive before the response.
+    type Partial: DeserializeOwned;
+}
+
 /// Runs the placed actors of one kind on this node. There is one for each [`EntityKind`](troupe_protocol::cluster::EntityKind).
 pub trait EntityHost: Send + Sync + 'static {
+    type Request: EntityRequest;
+
     /// Answers a question to the actor with this key, which this node may act for; starts the actor if need be.
     fn ask(
         &self,
         key: String,
-        question: Bytes,
+        request: Self::Request,
         context: EntityContext,
-    ) -> BoxFuture<'static, Result<Bytes, ServiceError>>;
+    ) -> BoxFuture<'static, Result<<Self::Request as EntityRequest>::Response, ServiceError>>;
 
     /// Membership or lease have changed. Stops all actors that are not `owned` (drained and stored, if that is possible in a short
     /// time), and begins to start owned actors that run without a request. Ends once all actors that are not owned have stopped,
@@ -161,55 +170,4 @@ pub fn encode<A: Serialize>(answer: &A) -> Result<Bytes, ServiceError> {
             format!("cannot encode the response to another node: {error}"),
         )
     })
-}
-
-/// What other nodes may look at here: the supervision tree, traces, status. One for each [`ObserveTopic`].
-pub trait ObserveHost: Send + Sync + 'static {
-    /// Answers another node, or this one.
-    fn ask(&self, question: Bytes, context: EntityContext)
-    -> BoxFuture<'static, Result<Bytes, ServiceError>>;
-}
-
-impl<F> ObserveHost for F
-where
-    F: Fn(Bytes, EntityContext) -> BoxFuture<'static, Result<Bytes, ServiceError>> + Send + Sync + 'static,
-{
-    fn ask(
-        &self,
-        question: Bytes,
-        context: EntityContext,
-    ) -> BoxFuture<'static, Result<Bytes, ServiceError>> {
-        self(question, context)
-    }
-}
-
-/// Something that a node can be asked about: one word, as `tree`.
-#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub struct ObserveTopic(Cow<'static, str>);
-
-impl ObserveTopic {
-    /// How many placed actors a node runs, a [`PlacedCounts`].
-    pub const PLACED: Self = Self::new("placed");
-
-    /// Answered with `true` once the placed actors of the node have finished their running work, which precedes a drain.
-    pub const FINISH_WORK: Self = Self::new("finish_work");
-
-    /// Answered with `true` once the node has answered all requests that other nodes forwarded, which precedes a removal.
-    pub const FINISH_REQUESTS: Self = Self::new("finish_requests");
-
-    /// Answered once the node has applied this number of log entries, a `u64`.
-    pub const SHOWN: Self = Self::new("shown");
-
-    /// The topic of this name.
-    pub const fn new(name: &'static str) -> Self {
-        Self(Cow::Borrowed(name))
-    }
-
-    pub(crate) fn from_wire(name: String) -> Self {
-        Self(Cow::Owned(name))
-    }
-
-    pub fn as_str(&self) -> &str {
-        &self.0
-    }
 }

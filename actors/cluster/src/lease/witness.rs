@@ -13,27 +13,26 @@ use troupe_protocol::id::NodeId;
 use troupe_runtime::Deadline;
 
 use crate::handle::ClusterHandle;
-use crate::host::{EntityContext, ObserveTopic, decode, encode};
+use crate::host::{EntityContext, decode, encode};
 use crate::link::ServiceError;
 use crate::log::{LogHandle, Term};
+use crate::rpc::Rpc;
 
 /// Asked with the term of the leader that asks, a `u64`. Answered with the silence of all other leaders, an `Option<Duration>`.
-const TOPIC: ObserveTopic = ObserveTopic::new("silence_of_leaders");
+const RPC: Rpc<u64, Option<Duration>> = Rpc::new("silence_of_leaders");
 const ANSWER_WITHIN: Duration = Duration::from_secs(2);
 
 /// Answers new leaders.
 pub(crate) fn serve(cluster: &ClusterHandle, log: &LogHandle) {
     let log = log.clone();
-    let answer =
-        move |question: Bytes, context: EntityContext| -> BoxFuture<'static, Result<Bytes, ServiceError>> {
-            let (log, leader, deadline) = (log.clone(), context.from, context.deadline);
-            Box::pin(async move {
-                let term: u64 = decode(&question)?;
-                let silence = log.silence_of_others(leader, Term(term), deadline).await;
-                encode(&silence)
-            })
-        };
-    cluster.observe(TOPIC, Arc::new(answer));
+    cluster.serve(RPC, move |term, context| {
+        let log = log.clone();
+        async move {
+            Ok(log
+                .silence_of_others(context.from, Term(term), context.deadline)
+                .await)
+        }
+    });
 }
 
 /// A time after which no leader before this node's turn began a confirmed round; nothing if too few voters answer.
@@ -59,7 +58,7 @@ pub(super) async fn ask_voters(cluster: ClusterHandle, log: LogHandle, term: Ter
 
 async fn ask(cluster: &ClusterHandle, witness: NodeId, term: Term) -> Option<(NodeId, Instant)> {
     let (question, deadline) = (term.0, Deadline::within(ANSWER_WITHIN));
-    let answer = cluster.ask_node(witness, TOPIC, &question, deadline).await;
+    let answer = cluster.ask_node(witness, RPC, &question, deadline).await;
     let silence: Option<Duration> = answer.ok()?;
     // Counted back from the arrival, so that delays only make the silence shorter.
     Some((witness, Instant::now().checked_sub(silence?)?))

@@ -7,8 +7,9 @@ use bytes::Bytes;
 use futures::future::{BoxFuture, join_all};
 use serde::{Deserialize, Serialize};
 use tokio::sync::Mutex;
+use troupe_cluster::Rpc;
 use troupe_cluster::dispatcher::{decode, encode};
-use troupe_cluster::{EntityContext, ObserveTopic, ServiceError};
+use troupe_cluster::{EntityContext, ServiceError};
 use troupe_protocol::cluster::NodeCompaction;
 use troupe_protocol::error::Code;
 use troupe_protocol::id::NodeId;
@@ -16,7 +17,7 @@ use troupe_runtime::Deadline;
 
 use crate::work::{Compactor, now};
 
-const TOPIC: ObserveTopic = ObserveTopic::new("compaction");
+const RPC: Rpc<Question, Vec<NodeCompaction>> = Rpc::new("compaction");
 const TURN_WITHIN: Duration = Duration::from_hours(1);
 const ROUND_WITHIN: Duration = Duration::from_hours(12);
 
@@ -33,17 +34,11 @@ enum Question {
 type Answer = Result<Vec<NodeCompaction>, ServiceError>;
 
 pub fn serve(compactor: &Arc<Compactor>) {
-    let weak = Arc::downgrade(compactor);
-    let answer =
-        move |question: Bytes, _: EntityContext| -> BoxFuture<'static, Result<Bytes, ServiceError>> {
-            let compactor = weak.upgrade();
-            Box::pin(async move {
-                let compactor = compactor.ok_or_else(ServiceError::stopping)?;
-                let question: Question = decode(&question)?;
-                encode(&answer_here(&compactor, question).await?)
-            })
-        };
-    compactor.cluster.observe(TOPIC, Arc::new(answer));
+    compactor
+        .cluster
+        .serve_with(RPC, compactor, |compactor, request, _| async move {
+            answer_here(&compactor, request).await
+        });
 }
 
 async fn answer_here(compactor: &Arc<Compactor>, question: Question) -> Answer {
@@ -147,7 +142,7 @@ async fn ask(compactor: &Compactor, node: NodeId, question: Question, within: Du
         ));
     }
     let answer = cluster
-        .ask_node(node, TOPIC, &question, Deadline::within(within))
+        .ask_node(node, RPC, &question, Deadline::within(within))
         .await;
     answer.map_err(|error| ServiceError::new(error.code(), cluster.describe(&error)))
 }

@@ -9,8 +9,9 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use futures::future::BoxFuture;
+use troupe_cluster::EntityContext;
+use troupe_cluster::Rpc;
 use troupe_cluster::dispatcher::encode;
-use troupe_cluster::{EntityContext, ObserveTopic};
 use troupe_protocol::cluster::Membership;
 use troupe_protocol::id::NodeId;
 use troupe_runtime::Deadline;
@@ -18,7 +19,7 @@ use troupe_store::files;
 
 use super::{EventsHandle, NODE};
 
-const TOPIC: ObserveTopic = ObserveTopic::new("has_crashed");
+const RPC: Rpc<(), bool> = Rpc::new("has_crashed");
 const ANSWERED_WITHIN: Duration = Duration::from_secs(1);
 
 impl EventsHandle {
@@ -29,10 +30,8 @@ impl EventsHandle {
     /// Tells other nodes whether the last run of this node ended in a crash.
     pub(super) fn serve_crash(&self) {
         let has_crashed = self.marker().exists();
-        let answer = move |_: Bytes, _: EntityContext| -> BoxFuture<'static, _> {
-            Box::pin(async move { encode(&has_crashed) })
-        };
-        self.cluster.observe(TOPIC, Arc::new(answer));
+        self.cluster
+            .serve(RPC, move |(), _| async move { Ok(has_crashed) });
     }
 
     /// A failure costs at most the type of one event.
@@ -60,7 +59,7 @@ impl EventsHandle {
             if has_restarted
                 && self
                     .cluster
-                    .ask_node(member.id, TOPIC, &(), Deadline::within(ANSWERED_WITHIN))
+                    .ask_node(member.id, RPC, &(), Deadline::within(ANSWERED_WITHIN))
                     .await
                     .ok()?
             {

@@ -6,8 +6,9 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use futures::future::{BoxFuture, join_all};
+use troupe_cluster::Rpc;
 use troupe_cluster::dispatcher::{decode, encode};
-use troupe_cluster::{ClusterHandle, EntityContext, ObserveTopic, ServiceError};
+use troupe_cluster::{ClusterHandle, EntityContext, ServiceError};
 use troupe_connections::upstream::{UpstreamsHandle, WeakUpstreams};
 use troupe_policy::{CallEnd, CallOutcome, InterruptedCalls};
 use troupe_protocol::cluster::{Generation, Member, MemberState, Membership};
@@ -24,7 +25,7 @@ use troupe_store::{RecordBatch, Versioned, WriteError};
 
 use super::{EventSources, EventsHandle, OPEN, sentences};
 
-const TOPIC: ObserveTopic = ObserveTopic::new("interrupted_calls");
+const RPC: Rpc<(NodeId, Duration), InterruptedCalls> = Rpc::new("interrupted_calls");
 const SERVERS_MAX: usize = 500;
 const LOOK_EVERY: Duration = Duration::from_millis(100);
 /// Nodes notice a failure at slightly different times.
@@ -34,21 +35,13 @@ const OPEN_FOR_MAX: Duration = Duration::from_secs(120);
 
 /// Tells other nodes how many calls of this node a failed node has interrupted.
 pub(super) fn serve(cluster: &ClusterHandle, upstreams: WeakUpstreams) {
-    let answer = move |question: Bytes, _: EntityContext| -> BoxFuture<'static, _> {
+    cluster.serve(RPC, move |(node, within), _| {
         let upstreams = upstreams.upgrade();
-        Box::pin(async move {
-            let (node, within): (NodeId, Duration) = decode(&question)?;
-            encode(
-                &upstreams
-                    .ok_or_else(ServiceError::stopping)?
-                    .gate()
-                    .meter()
-                    .interruptions
-                    .by(node, within),
-            )
-        })
-    };
-    cluster.observe(TOPIC, Arc::new(answer));
+        async move {
+            let upstreams = upstreams.ok_or_else(ServiceError::stopping)?;
+            Ok(upstreams.gate().meter().interruptions.by(node, within))
+        }
+    });
 }
 
 impl EventsHandle {
@@ -198,7 +191,7 @@ impl EventsHandle {
         let asked: Vec<_> = others
             .map(|member| {
                 self.cluster
-                    .ask_node(member.id, TOPIC, &question, Deadline::within(MARGIN))
+                    .ask_node(member.id, RPC, &question, Deadline::within(MARGIN))
             })
             .collect();
         let answers: Result<Vec<InterruptedCalls>, _> = join_all(asked).await.into_iter().collect();

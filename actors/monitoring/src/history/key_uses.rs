@@ -7,15 +7,16 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use parking_lot::Mutex;
+use troupe_cluster::ClusterHandle;
+use troupe_cluster::shared_status::StatusRpc;
 use troupe_cluster::shared_status::{Page, Reader, SharedStatus, read_all};
-use troupe_cluster::{ClusterHandle, ObserveTopic};
 use troupe_identity::access::AccessHandle;
 use troupe_protocol::access::KeyId;
 use troupe_protocol::id::NodeId;
 
 use super::EVERY;
 
-const TOPIC: ObserveTopic = ObserveTopic::new("key_uses");
+const RPC: StatusRpc = StatusRpc::new("key_uses");
 /// Revoked keys, and keys that this node does not know yet.
 const UNKNOWN_KEYS_MAX: usize = 16_384;
 const FORMER_SECRETS_EVERY: Duration = Duration::from_secs(5);
@@ -47,7 +48,7 @@ impl Reader for Published {
 /// Never ends.
 pub async fn share(cluster: ClusterHandle, access: AccessHandle) {
     let (own, published) = (Arc::new(SharedStatus::default()), Arc::new(Published::default()));
-    own.serve(&cluster, TOPIC);
+    own.serve(&cluster, RPC);
     let merging = async {
         loop {
             tokio::time::sleep(EVERY).await;
@@ -65,7 +66,7 @@ pub async fn share(cluster: ClusterHandle, access: AccessHandle) {
         }
     };
     tokio::select! {
-        () = read_all(cluster.clone(), TOPIC, published.clone()) => {}
+        () = read_all(cluster.clone(), RPC, published.clone()) => {}
         () = merging => {}
         () = share_former_secrets(&access, &own, &published) => {}
     }

@@ -42,9 +42,11 @@ use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 use serde_json::value::RawValue;
+use troupe_cluster::Rpc;
 use troupe_cluster::dispatcher::{decode, encode};
+use troupe_cluster::shared_status::StatusRpc;
 use troupe_cluster::shared_status::{Page, Reader, SharedStatus, read_all};
-use troupe_cluster::{ClusterHandle, EntityContext, ObserveTopic, ServiceError};
+use troupe_cluster::{ClusterHandle, EntityContext, ServiceError};
 use troupe_identity::access::AccessHandle;
 use troupe_policy::call_records::CallRecordsHandle;
 use troupe_policy::data_owner::{self, DataOwner, Remains};
@@ -72,8 +74,8 @@ pub use self::offer::{Offer, Offers, ServerKind};
 pub use self::remedy::review_tool_changes;
 pub use self::wording::outage_warning;
 
-const TOPIC: ObserveTopic = ObserveTopic::new("history");
-const CHANGES_TOPIC: ObserveTopic = ObserveTopic::new("history_changes");
+const RPC: Rpc<Versions, (Vec<Row>, bool)> = Rpc::new("history");
+const CHANGES_RPC: StatusRpc = StatusRpc::new("history_changes");
 const MAILBOX_MESSAGES_MAX: u32 = 16;
 const EVERY: Duration = Duration::from_secs(1);
 const FETCHED_WITHIN: Duration = Duration::from_secs(2);
@@ -235,20 +237,15 @@ impl HistoryHandle {
             changes: Arc::default(),
             verdict: Arc::default(),
         });
-        let weak = Arc::downgrade(&shared);
-        let answer = move |question: Bytes, _: EntityContext| -> BoxFuture<'static, _> {
-            let history = weak.upgrade().map(Self);
-            Box::pin(async move {
-                let (history, known): (_, Versions) =
-                    (history.ok_or_else(ServiceError::stopping)?, decode(&question)?);
-                let page = history
+        shared
+            .cluster
+            .serve_with(RPC, &shared, |shared, known, _| async move {
+                let page = Self(shared)
                     .with(move |stored| stored.database.later_than(&known))
                     .await;
-                encode(&page.map_err(|error| ServiceError::from(&error))?)
-            })
-        };
-        shared.cluster.observe(TOPIC, Arc::new(answer));
-        shared.changes.serve(&shared.cluster, CHANGES_TOPIC);
+                page.map_err(|error| ServiceError::from(&error))
+            });
+        shared.changes.serve(&shared.cluster, CHANGES_RPC);
         Self(shared)
     }
 
@@ -401,7 +398,7 @@ impl HistoryHandle {
         let asked = self
             .0
             .cluster
-            .ask_node(node, TOPIC, &known, Deadline::within(FETCHED_WITHIN));
+            .ask_node(node, RPC, &known, Deadline::within(FETCHED_WITHIN));
         let (rows, has_more): (Vec<Row>, bool) = asked.await.ok()?;
         self.put(rows).await.ok()?;
         Some(has_more)
@@ -452,7 +449,7 @@ impl Actor for History {
         let (cluster, changed) = (&self.history.0.cluster, Arc::<ChangedNodes>::default());
         ctx.spawn(
             "follow changes",
-            read_all(cluster.clone(), CHANGES_TOPIC, changed.clone()),
+            read_all(cluster.clone(), CHANGES_RPC, changed.clone()),
         );
         ctx.spawn("fetch history", self.history.clone().fetch_from_all(changed));
         ctx.spawn(

@@ -18,7 +18,7 @@ use troupe_runtime::Deadline;
 use crate::error::PlacementError;
 use crate::plan::Report;
 use crate::shared::Shared;
-use crate::wire::{Question, TOPIC, json};
+use crate::wire::{METHOD, Question, json};
 use checks::Checks;
 
 const REASON_CHARS_MAX: usize = 200;
@@ -36,7 +36,7 @@ pub(crate) fn serve(shared: &Arc<Shared>) {
             answer.map_err(|error| ServiceError::new(error.code(), error.to_string()))
         })
     };
-    shared.cluster.observe(TOPIC, Arc::new(answer));
+    shared.cluster.serve_bytes(METHOD, Arc::new(answer));
 }
 
 impl Shared {

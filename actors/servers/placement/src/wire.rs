@@ -5,8 +5,9 @@ use std::time::Duration;
 use bytes::Bytes;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
+use troupe_cluster::ClusterError;
+use troupe_cluster::Rpc;
 use troupe_cluster::dispatcher::encode;
-use troupe_cluster::{ClusterError, ObserveTopic};
 use troupe_protocol::cluster::Epoch;
 use troupe_protocol::id::NodeId;
 use troupe_protocol::server::ServerName;
@@ -21,7 +22,8 @@ use crate::plan::Report;
 use crate::record::HomeCopy;
 use crate::shared::Shared;
 
-pub(crate) const TOPIC: ObserveTopic = ObserveTopic::new("server_placement");
+/// The response depends on the variant of the request, so each variant has a function here that names its type.
+pub(crate) const METHOD: &str = "server_placement";
 const REPORT_WITHIN: Duration = Duration::from_secs(2);
 /// So that the reports fit into one message.
 const REPORTS_AT_ONCE_MAX: usize = 200;
@@ -52,14 +54,43 @@ pub(crate) fn json(value: &impl Serialize) -> Result<Bytes, PlacementError> {
 }
 
 impl Shared {
-    /// Asks for work on a server's files.
-    pub async fn ask<A: DeserializeOwned>(
+    pub async fn release_at(
         &self,
         node: NodeId,
-        question: Question,
-    ) -> Result<A, PlacementError> {
+        server: &ServerName,
+        epoch: Epoch,
+    ) -> Result<Option<HomeCopy>, PlacementError> {
+        self.ask(node, Question::Release(server.clone(), epoch)).await
+    }
+
+    pub async fn copy_at(
+        &self,
+        node: NodeId,
+        server: &ServerName,
+    ) -> Result<Option<HomeCopy>, PlacementError> {
+        self.ask(node, Question::Copy(server.clone())).await
+    }
+
+    pub async fn replicate_to(
+        &self,
+        node: NodeId,
+        server: &ServerName,
+        copy: HomeCopy,
+    ) -> Result<(), PlacementError> {
+        self.ask(node, Question::Keep(server.clone(), copy)).await
+    }
+
+    pub async fn revert_at(&self, node: NodeId, server: &ServerName) -> Result<(), PlacementError> {
+        self.ask(node, Question::Revert(server.clone())).await
+    }
+
+    /// Asks for work on a server's files.
+    async fn ask<A: DeserializeOwned>(&self, node: NodeId, question: Question) -> Result<A, PlacementError> {
         let (question, deadline) = (AsJson(question), Deadline::within(WORK_WITHIN));
-        let AsJson(answer) = self.cluster.ask_node(node, TOPIC, &question, deadline).await?;
+        let AsJson(answer) = self
+            .cluster
+            .ask_node(node, Rpc::new(METHOD), &question, deadline)
+            .await?;
         Ok(answer)
     }
 
@@ -74,9 +105,9 @@ impl Shared {
                 .iter()
                 .map(|needs| (needs.name.clone(), needs.registered_at));
             let question = AsJson(Question::Reports(servers.collect()));
-            let asking = self
-                .cluster
-                .ask_node(node, TOPIC, &question, Deadline::within(REPORT_WITHIN));
+            let asking =
+                self.cluster
+                    .ask_node(node, Rpc::new(METHOD), &question, Deadline::within(REPORT_WITHIN));
             let answer: AsJson<Vec<Option<Report>>> = asking.await?;
             reports.extend(answer.0);
         }
@@ -91,10 +122,10 @@ impl Shared {
         offset: u64,
     ) -> Result<Bytes, PlacementError> {
         let question = json(&Question::Piece(server.clone(), id.clone(), offset))?;
-        let (topic, deadline) = (TOPIC, Deadline::within(PIECE_WITHIN));
+        let deadline = Deadline::within(PIECE_WITHIN);
         Ok(self
             .cluster
-            .ask_node_bytes(node, &topic, question, deadline)
+            .ask_node_bytes(node, METHOD, question, deadline)
             .await?)
     }
 }

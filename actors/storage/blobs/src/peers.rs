@@ -7,18 +7,18 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use futures::future::BoxFuture;
+use troupe_cluster::Rpc;
 use troupe_cluster::dispatcher::{decode, encode};
-use troupe_cluster::{ClusterError, EntityContext, ObserveTopic, ServiceError};
+use troupe_cluster::{ClusterError, EntityContext, ServiceError};
 use troupe_protocol::id::NodeId;
 use troupe_runtime::Deadline;
 use troupe_store::{BlobId, StoreError};
 
 use crate::{BlobError, BlobService};
 
-/// The answer is empty, or the reason of the failure.
-const COPY_DOCUMENT: ObserveTopic = ObserveTopic::new("document_file");
+const COPY_DOCUMENT: Rpc<BlobId, ()> = Rpc::new("document_file");
 /// The answer says whether the node has stored the blob.
-const COPY_RESULT: ObserveTopic = ObserveTopic::new("kept_copy");
+const COPY_RESULT: Rpc<BlobId, bool> = Rpc::new("kept_copy");
 /// A larger blob is streamed from its file.
 const IN_MEMORY_BYTES_MAX: u64 = 1024 * 1024;
 
@@ -105,39 +105,24 @@ impl BlobService {
     }
 
     pub(crate) fn answer_peers(&self) {
-        self.answer_copies(COPY_DOCUMENT, |copied| match copied {
-            Ok(()) => encode(&()),
-            Err(error) => Err(ServiceError::from(&error)),
+        let cluster = &self.0.cluster;
+        cluster.serve_with(COPY_DOCUMENT, &self.0, |service, id, context| async move {
+            let copied = Self(service).copy_from_peer(&id, &context).await;
+            copied.map_err(|error| ServiceError::from(&error))
         });
-        self.answer_copies(COPY_RESULT, |copied| {
+        cluster.serve_with(COPY_RESULT, &self.0, |service, id, context| async move {
+            let copied = Self(service).copy_from_peer(&id, &context).await;
             if let Err(error) = &copied {
                 tracing::warn!(%error, "cannot store the copy of a kept result");
             }
-            encode(&copied.is_ok())
+            Ok(copied.is_ok())
         });
     }
 
-    fn answer_copies(
-        &self,
-        topic: ObserveTopic,
-        answer: fn(Result<(), BlobError>) -> Result<Bytes, ServiceError>,
-    ) {
-        // The cluster holds the handler, and the service holds the cluster.
-        let weak = Arc::downgrade(&self.0);
-        let handler =
-            move |question: Bytes, asked: EntityContext| -> BoxFuture<'static, Result<Bytes, ServiceError>> {
-                let service = weak.upgrade().map(Self);
-                Box::pin(async move {
-                    let service = service.ok_or_else(ServiceError::stopping)?;
-                    let id: BlobId = decode(&question)?;
-                    let _pinned = service.pin(std::slice::from_ref(&id));
-                    let copied = service.fetch(&id, &[asked.from], asked.deadline).await;
-                    if copied.is_ok() {
-                        service.0.usage.lock().expect(&id);
-                    }
-                    answer(copied)
-                })
-            };
-        self.0.cluster.observe(topic, Arc::new(handler));
+    async fn copy_from_peer(&self, id: &BlobId, context: &EntityContext) -> Result<(), BlobError> {
+        let _pinned = self.pin(std::slice::from_ref(id));
+        self.fetch(id, &[context.from], context.deadline).await?;
+        self.0.usage.lock().expect(id);
+        Ok(())
     }
 }

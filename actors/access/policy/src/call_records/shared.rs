@@ -10,8 +10,9 @@ use bytes::Bytes;
 use futures::future::{BoxFuture, join_all};
 use parking_lot::Mutex;
 use tokio::sync::OwnedMutexGuard;
+use troupe_cluster::Rpc;
 use troupe_cluster::dispatcher::{decode, encode};
-use troupe_cluster::{ClusterError, ClusterHandle, EntityContext, ObserveTopic, ServiceError};
+use troupe_cluster::{ClusterError, ClusterHandle, EntityContext, ServiceError};
 use troupe_protocol::call_record::{CallRecordId, CallRecordPage, CallRecordQuery};
 use troupe_protocol::cluster::Generation;
 use troupe_protocol::error::Code;
@@ -29,7 +30,7 @@ use super::wire::{Answer, Question};
 use super::{CallRecordError, CallRecordSettings, search};
 use crate::FinishedCall;
 
-pub(super) const TOPIC: ObserveTopic = ObserveTopic::new("call_records");
+pub(super) const RPC: Rpc<Question, Answer> = Rpc::new("call_records");
 /// Lines that travel together, in bytes. One message holds up to 256 KiB.
 const BATCH_BYTES_MAX: usize = 128 * 1024;
 /// Lines that wait for a copy on another node. Beyond this, the oldest stay without a copy.
@@ -127,15 +128,11 @@ impl RecordsContext {
             copied_histories: Mutex::default(),
             cluster,
         });
-        let here = Arc::downgrade(&context);
-        let answer = move |question: Bytes, _: EntityContext| -> BoxFuture<'static, _> {
-            let context = here.upgrade();
-            Box::pin(async move {
-                let context = context.ok_or_else(ServiceError::stopping)?;
-                encode(&context.answer(decode(&question)?).await?)
-            })
-        };
-        context.cluster.observe(TOPIC, Arc::new(answer));
+        context
+            .cluster
+            .serve_with(RPC, &context, |context, request, _| async move {
+                context.answer(request).await
+            });
         Ok(context)
     }
 
@@ -273,7 +270,7 @@ impl RecordsContext {
     pub async fn copy_to_one(&self, keepers: &[NodeId], question: &Question) -> Option<NodeId> {
         for node in keepers.iter().copied() {
             let deadline = Deadline::within(COPIED_WITHIN);
-            match self.cluster.ask_node(node, TOPIC, question, deadline).await {
+            match self.cluster.ask_node(node, RPC, question, deadline).await {
                 Ok(Answer::Kept) => return Some(node),
                 Ok(_) => {}
                 Err(error) => tracing::debug!(%node, %error, "a node did not store a copy of call records"),
@@ -364,7 +361,7 @@ impl RecordsContext {
             query: serde_json::to_string(query).ok()?,
         };
         let deadline = Deadline::within(FOUND_WITHIN);
-        match self.cluster.ask_node(node, TOPIC, &question, deadline).await {
+        match self.cluster.ask_node(node, RPC, &question, deadline).await {
             Ok(Answer::Found { page }) => serde_json::from_str(&page).ok(),
             // The node records no calls, so it has none to hand over.
             Err(ClusterError::Refused(error)) if error.code == Code::NotFound => Some(unanswered(node)),

@@ -16,7 +16,7 @@ use super::CallRecordError;
 use super::line::write_line;
 use super::notes::{Found, Head, Note, Notes, Run, Sheet};
 use super::running::RunningCall;
-use super::shared::{RecordsContext, TOPIC};
+use super::shared::{RPC, RecordsContext};
 use super::wire::{Answer, Question};
 use crate::CallOutcome;
 
@@ -102,7 +102,7 @@ impl RecordsContext {
 
     async fn ask(&self, node: NodeId, question: &Question) -> Option<Answer> {
         let deadline = Deadline::within(ANSWERED_WITHIN);
-        self.cluster.ask_node(node, TOPIC, question, deadline).await.ok()
+        self.cluster.ask_node(node, RPC, question, deadline).await.ok()
     }
 
     pub async fn keep_sheet(&self, sheet: &str) -> Result<Answer, ServiceError> {

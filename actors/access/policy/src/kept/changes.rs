@@ -12,8 +12,9 @@ use std::time::Duration;
 use bytes::Bytes;
 use futures::future::{BoxFuture, join_all};
 use parking_lot::{Mutex, RwLock};
+use troupe_cluster::Rpc;
 use troupe_cluster::dispatcher::{decode, encode};
-use troupe_cluster::{EntityContext, ObserveTopic, ServiceError};
+use troupe_cluster::{EntityContext, ServiceError};
 use troupe_protocol::access::Principal;
 use troupe_protocol::cluster::ClusterFormat;
 use troupe_protocol::long_call::{LongCallId, LongCallState};
@@ -25,7 +26,7 @@ use super::record::{CURRENT_FOR, KeptCall, KeptResult, Stage};
 use super::{KeptContext, KeptHandle, now};
 
 /// Asks a node which of these calls have a mark that it has not written yet.
-const TOPIC: ObserveTopic = ObserveTopic::new("long_call_changes");
+const RPC: Rpc<Vec<LongCallId>, Vec<LongCallId>> = Rpc::new("long_call_changes");
 /// How long a change waits for its marks. After that, they are written in the background.
 const WRITTEN_WITHIN: Duration = Duration::from_secs(1);
 
@@ -106,16 +107,12 @@ fn current_until(call: &KeptCall) -> Option<Timestamp> {
 
 /// Answers other nodes, and lets them wait until this node knows their calls.
 pub(super) fn serve(context: &Arc<KeptContext>) {
-    let here = Arc::clone(&context.here);
-    let answer = move |inquiry: Bytes, _: EntityContext| -> BoxFuture<'static, Result<Bytes, ServiceError>> {
-        let here = Arc::clone(&here);
-        Box::pin(async move {
-            let mut ids: Vec<LongCallId> = decode(&inquiry)?;
+    context
+        .cluster
+        .serve_with(RPC, &context.here, |here, mut ids, _| async move {
             ids.retain(|id| here.lock().changed.contains(id));
-            encode(&ids)
-        })
-    };
-    context.cluster.observe(TOPIC, Arc::new(answer));
+            Ok(ids)
+        });
     // The cluster holds the function, and the context holds the cluster.
     let weak = Arc::downgrade(context);
     let refresh = move || -> BoxFuture<'static, ()> {
@@ -251,7 +248,7 @@ impl KeptContext {
 
     /// Those of these calls for which a node has a mark that it has not written yet.
     pub(super) async fn unwritten_changes(&self, ids: &[LongCallId]) -> HashSet<LongCallId> {
-        let answers: Vec<Vec<LongCallId>> = self.ask_others(TOPIC, ClusterFormat::V5, ids).await;
+        let answers: Vec<Vec<LongCallId>> = self.ask_others(RPC, ClusterFormat::V5, ids).await;
         let mut changed: HashSet<LongCallId> = answers.into_iter().flatten().collect();
         let here = self.here.lock();
         changed.extend(ids.iter().filter(|id| here.changed.contains(id)));

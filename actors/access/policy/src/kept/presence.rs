@@ -10,8 +10,9 @@ use parking_lot::Mutex;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use tokio::sync::oneshot;
+use troupe_cluster::Rpc;
 use troupe_cluster::dispatcher::{decode, encode};
-use troupe_cluster::{ClusterHandle, EntityContext, ObserveTopic};
+use troupe_cluster::{ClusterHandle, EntityContext};
 use troupe_protocol::cluster::ClusterFormat;
 use troupe_protocol::jsonrpc::RawReply;
 use troupe_protocol::long_call::{CallProgress, LongCallId};
@@ -20,7 +21,7 @@ use troupe_runtime::Deadline;
 use super::KeptContext;
 use super::record::Presence;
 
-const TOPIC: ObserveTopic = ObserveTopic::new("long_calls");
+const RPC: Rpc<Vec<LongCallId>, Vec<Presence>> = Rpc::new("long_calls");
 /// Timeout for the answers of other nodes.
 const ANSWERED_WITHIN: Duration = Duration::from_secs(1);
 
@@ -85,16 +86,9 @@ impl Here {
 /// This node's table, which answers other nodes.
 pub(super) fn shared(cluster: &ClusterHandle) -> Arc<Mutex<Here>> {
     let here = Arc::<Mutex<Here>>::default();
-    let observed = Arc::clone(&here);
-    let answer = move |inquiry: Bytes, _: EntityContext| -> BoxFuture<'static, _> {
-        let here = Arc::clone(&observed);
-        Box::pin(async move {
-            let ids: Vec<LongCallId> = decode(&inquiry)?;
-            let presences = here.lock().presences(&ids);
-            encode(&presences)
-        })
-    };
-    cluster.observe(TOPIC, Arc::new(answer));
+    cluster.serve_with(RPC, &here, |here, ids, _| async move {
+        Ok(here.lock().presences(&ids))
+    });
     here
 }
 
@@ -102,7 +96,7 @@ impl KeptContext {
     /// What all nodes know about these calls. The callers of a node that does not answer count as having left.
     pub(super) async fn presences(&self, ids: &[LongCallId]) -> HashMap<LongCallId, Presence> {
         let mut all: HashMap<LongCallId, Presence> = HashMap::new();
-        let answers: Vec<Vec<Presence>> = self.ask_others(TOPIC, ClusterFormat::V1, ids).await;
+        let answers: Vec<Vec<Presence>> = self.ask_others(RPC, ClusterFormat::V1, ids).await;
         let own = self.here.lock().presences(ids);
         for answer in answers.into_iter().chain([own]) {
             for (id, presence) in ids.iter().zip(answer) {
@@ -116,7 +110,7 @@ impl KeptContext {
     /// Asks the other nodes that are up and have this format about these calls. Returns the answers that arrive in time.
     pub(super) async fn ask_others<A: DeserializeOwned>(
         &self,
-        topic: ObserveTopic,
+        rpc: Rpc<Vec<LongCallId>, A>,
         format: ClusterFormat,
         ids: &[LongCallId],
     ) -> Vec<A> {
@@ -129,10 +123,7 @@ impl KeptContext {
         let mut asked = Vec::new();
         for (node, member) in &membership.members {
             if *node != self.cluster.node_id() && membership.is_alive(*node) && member.format() >= format {
-                asked.push(
-                    self.cluster
-                        .ask_node::<_, A>(*node, topic.clone(), &inquiry, deadline),
-                );
+                asked.push(self.cluster.ask_node(*node, rpc, &inquiry, deadline));
             }
         }
         join_all(asked).await.into_iter().flatten().collect()

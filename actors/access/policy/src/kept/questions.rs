@@ -9,8 +9,9 @@ use futures::future::BoxFuture;
 use serde::{Deserialize, Serialize};
 use serde_json::value::RawValue;
 use tokio::sync::oneshot;
+use troupe_cluster::Rpc;
 use troupe_cluster::dispatcher::{decode, encode};
-use troupe_cluster::{EntityContext, ObserveTopic, ServiceError};
+use troupe_cluster::{EntityContext, ServiceError};
 use troupe_protocol::cluster::ClusterFormat;
 use troupe_protocol::jsonrpc::RawReply;
 use troupe_protocol::long_call::LongCallId;
@@ -21,7 +22,7 @@ use super::presence::{HeldQuestion, OpenQuestion};
 use super::record::{KeptResult, Stage};
 use super::{KeptContext, KeptHandle, Run};
 
-const TOPIC: ObserveTopic = ObserveTopic::new("long_call_questions");
+const RPC: Rpc<QuestionsRequest, Vec<OpenQuestion>> = Rpc::new("long_call_questions");
 /// Timeout for the answer of the runner's node.
 const ANSWERED_WITHIN: Duration = Duration::from_secs(5);
 /// Interval at which a waiting caller asks for questions.
@@ -58,16 +59,11 @@ impl OpenQuestion {
 
 /// Answers the nodes at which callers wait.
 pub(super) fn serve(context: &Arc<KeptContext>) {
-    // The cluster holds the answer, and the context holds the cluster.
-    let weak = Arc::downgrade(context);
-    let answer = move |inquiry: Bytes, _: EntityContext| -> BoxFuture<'static, Result<Bytes, ServiceError>> {
-        let context = weak.upgrade();
-        Box::pin(async move {
-            let context = context.ok_or_else(ServiceError::stopping)?;
-            encode(&context.answer_inquiry(decode(&inquiry)?))
-        })
-    };
-    context.cluster.observe(TOPIC, Arc::new(answer));
+    context
+        .cluster
+        .serve_with(RPC, context, |context, request, _| async move {
+            Ok(context.answer_inquiry(request))
+        });
 }
 
 /// Removes a question when its runner no longer waits for the answer.
@@ -176,7 +172,7 @@ impl KeptContext {
             return Vec::new();
         }
         let deadline = Deadline::within(ANSWERED_WITHIN);
-        match self.cluster.ask_node(runner, TOPIC, &inquiry, deadline).await {
+        match self.cluster.ask_node(runner, RPC, &inquiry, deadline).await {
             Ok(questions) => questions,
             Err(error) => {
                 tracing::debug!(call = %inquiry.call, %error, "cannot reach the runner for the questions of a long call");

@@ -10,8 +10,9 @@ use futures::future::BoxFuture;
 use futures::stream::FuturesUnordered;
 use serde::{Deserialize, Serialize};
 use serde_json::value::RawValue;
+use troupe_cluster::Rpc;
 use troupe_cluster::dispatcher::{decode, encode};
-use troupe_cluster::{ClusterHandle, EntityContext, ObserveTopic, ServiceError};
+use troupe_cluster::{ClusterHandle, EntityContext, ServiceError};
 use troupe_protocol::id::NodeId;
 use troupe_protocol::mcp::Profile;
 use troupe_protocol::server::ServerName;
@@ -20,7 +21,7 @@ use troupe_runtime::Deadline;
 use super::{TaskTable, mapping};
 use crate::gateway::{Client, Gateway};
 
-const TOPIC: ObserveTopic = ObserveTopic::new("tasks");
+const RPC: Rpc<Inquiry, Told> = Rpc::new("tasks");
 /// Timeout for the answers of other nodes.
 const TOLD_WITHIN: Duration = Duration::from_secs(1);
 
@@ -45,16 +46,9 @@ enum Told {
 /// This node's table, which answers other nodes.
 pub(crate) fn shared_table(cluster: &ClusterHandle) -> Arc<TaskTable> {
     let table = Arc::<TaskTable>::default();
-    // The cluster holds the observer, and the gateway holds the cluster.
-    let weak = Arc::downgrade(&table);
-    let answer = move |inquiry: Bytes, _: EntityContext| -> BoxFuture<'static, _> {
-        let table = weak.upgrade();
-        Box::pin(async move {
-            let table = table.ok_or_else(ServiceError::stopping)?;
-            encode(&told(&table, &decode(&inquiry)?))
-        })
-    };
-    cluster.observe(TOPIC, Arc::new(answer));
+    cluster.serve_with(RPC, &table, |table, request, _| async move {
+        Ok(told(&table, &request))
+    });
     table
 }
 
@@ -98,7 +92,7 @@ impl Gateway {
         let others: Vec<NodeId> = nodes.filter(|node| *node != own).collect();
         let mut asked: FuturesUnordered<_> = others
             .into_iter()
-            .map(|node| cluster.ask_node::<_, Told>(node, TOPIC, &inquiry, deadline))
+            .map(|node| cluster.ask_node(node, RPC, &inquiry, deadline))
             .collect();
         while let Some(answer) = asked.next().await {
             if let Ok(Told::Known { owner, profile, tool }) = answer {

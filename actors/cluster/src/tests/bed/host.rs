@@ -13,6 +13,7 @@ use troupe_protocol::error::Code;
 use troupe_protocol::id::NodeId;
 
 use super::KEYS;
+use crate::EntityRequest;
 use crate::dispatcher::{Owned, encode};
 use crate::identity::{Applicant, EnrolDesk, EnrolGrant, KeyFingerprint, Refusal, TokenHash};
 use crate::link::{LinkContext, LinkService};
@@ -93,16 +94,23 @@ pub(super) struct Host {
     pub(super) account: Account,
 }
 
+impl EntityRequest for () {
+    type Response = NodeId;
+    type Partial = ();
+}
+
 impl EntityHost for Host {
+    type Request = ();
+
     fn ask(
         &self,
         key: String,
-        _question: Bytes,
+        (): (),
         _context: EntityContext,
-    ) -> BoxFuture<'static, Result<Bytes, ServiceError>> {
+    ) -> BoxFuture<'static, Result<NodeId, ServiceError>> {
         self.account.act(&key, self.node);
         let node = self.node;
-        Box::pin(async move { encode(&node) })
+        Box::pin(async move { Ok(node) })
     }
 
     fn settle(&self, _epoch: Epoch, owned: Owned) -> BoxFuture<'static, ()> {

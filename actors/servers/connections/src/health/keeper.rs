@@ -150,7 +150,7 @@ pub(super) fn build(
         running: Arc::clone(&running),
     };
     cluster.host(EntityKind::Prober, Arc::new(host));
-    board.news.serve(&cluster, placed::TOPIC);
+    board.news.serve(&cluster, placed::RPC);
     let of_keeper = system.clone();
     let factory = move || Keeper {
         system: of_keeper.clone(),
@@ -219,7 +219,7 @@ impl Actor for Keeper {
         };
         ctx.spawn(
             "listen to other nodes",
-            read_all(self.cluster.clone(), placed::TOPIC, Arc::new(reader)),
+            read_all(self.cluster.clone(), placed::RPC, Arc::new(reader)),
         );
         let (mailbox, mut events) = (ctx.mailbox().clone(), (self.connections)());
         ctx.spawn("follow connections", async move {

@@ -6,6 +6,8 @@ use std::sync::Arc;
 use bytes::Bytes;
 use futures::future::BoxFuture;
 use serde::{Deserialize, Serialize};
+use troupe_cluster::EntityRequest;
+use troupe_cluster::shared_status::StatusRpc;
 use troupe_protocol::cluster::{Address, EntityKind, Epoch};
 use troupe_protocol::error::{Code, Coded};
 use troupe_protocol::health::HealthReport;
@@ -19,11 +21,11 @@ use super::keeper::RunningProbers;
 use super::messages::{HealthError, KeeperMessage, ProberMessage};
 use troupe_cluster::dispatcher::{Owned, decode, encode};
 use troupe_cluster::shared_status::{Page, Reader};
-use troupe_cluster::{ActorLocation, ClusterHandle, EntityContext, EntityHost, ObserveTopic, ServiceError};
+use troupe_cluster::{ActorLocation, ClusterHandle, EntityContext, EntityHost, ServiceError};
 use troupe_runtime::{AskError, Deadline, Mailbox};
 
 /// Under which other nodes are asked for their reports.
-pub(super) const TOPIC: ObserveTopic = ObserveTopic::new("health");
+pub(super) const RPC: StatusRpc = StatusRpc::new("health");
 /// How long the keeper may take to stop probers that belong to other nodes.
 const SETTLE_WITHIN: std::time::Duration = std::time::Duration::from_secs(5);
 /// Bytes of tool names that are sent to other nodes.
@@ -129,8 +131,13 @@ impl Reader for NewsReader {
 
 /// What the node of a prober is asked.
 #[derive(Debug, Serialize, Deserialize)]
-enum ProbeRequest {
+pub(super) enum ProbeRequest {
     Probe,
+}
+
+impl EntityRequest for ProbeRequest {
+    type Response = Answered;
+    type Partial = ();
 }
 
 type Answered = Result<AsJson<HealthReport>, (Code, String)>;
@@ -161,22 +168,23 @@ pub(super) struct ProbersHost {
 }
 
 impl EntityHost for ProbersHost {
+    type Request = ProbeRequest;
+
     fn ask(
         &self,
         key: String,
-        question: Bytes,
+        ProbeRequest::Probe: ProbeRequest,
         context: EntityContext,
-    ) -> BoxFuture<'static, Result<Bytes, ServiceError>> {
+    ) -> BoxFuture<'static, Result<Answered, ServiceError>> {
         let keeper = self.keeper.clone();
         Box::pin(async move {
             let name = ServerName::new(&key)
                 .map_err(|error| ServiceError::new(Code::InvalidServerName, error.to_string()))?;
-            let ProbeRequest::Probe = decode(&question)?;
             let answered: Answered = match probe_here(&keeper, name, context.deadline).await {
                 Ok(report) => Ok(AsJson(HealthReport::clone(&report))),
                 Err(error) => Err((error.code(), error.to_string())),
             };
-            encode(&answered)
+            Ok(answered)
         })
     }
 

@@ -167,9 +167,10 @@ impl Shared {
         placement: &Placement,
     ) -> Result<(), PlacementError> {
         if let Some(moving) = placement.moving.as_ref().filter(|moving| moving.to == self.own) {
-            let release = Question::Release(name.clone(), self.cluster.membership().epoch);
             // A node that does not answer has stopped, and its process with it.
-            let _ = self.ask::<Option<HomeCopy>>(moving.from, release).await;
+            let _ = self
+                .release_at(moving.from, name, self.cluster.membership().epoch)
+                .await;
             self.files.linearize(Deadline::within(WRITE_WITHIN)).await?;
         }
         let (needs, _) = self.placed(name)?;
@@ -236,8 +237,10 @@ impl Shared {
         let name = &needs.name;
         // It may have run there a moment ago: as a stateless server, or with release 0.3.
         if let Some(moving) = placement.moving.as_ref().filter(|moving| moving.to == self.own) {
-            let release = Question::Release(name.clone(), self.cluster.membership().epoch);
-            if let Some(last) = self.ask(moving.from, release).await? {
+            if let Some(last) = self
+                .release_at(moving.from, name, self.cluster.membership().epoch)
+                .await?
+            {
                 return Ok(Some(Source::Replaced(Some(last), None)));
             }
         }
@@ -260,8 +263,7 @@ impl Shared {
             return Ok(Source::Own);
         }
         if !files.is_restored && files.holder != self.own && membership.is_alive(files.holder) {
-            let release = Question::Release(name.clone(), membership.epoch);
-            if let Some(last) = self.ask(files.holder, release).await? {
+            if let Some(last) = self.release_at(files.holder, name, membership.epoch).await? {
                 return Ok(Source::Replaced(Some(last), None));
             }
         }

@@ -100,9 +100,7 @@ impl Shared {
         files: &FilesRecord,
         folder: &Path,
     ) -> (Option<HomeCopy>, bool) {
-        let asked = self
-            .ask::<Option<HomeCopy>>(files.holder, Question::Copy(server.clone()))
-            .await;
+        let asked = self.copy_at(files.holder, server).await;
         let current = asked.unwrap_or_else(|error| {
             tracing::warn!(%server, %error, "cannot get a new copy of a server's home folder for the backup");
             None

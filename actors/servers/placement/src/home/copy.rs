@@ -257,7 +257,7 @@ impl Shared {
         let copy = self
             .store_copy(name, &CopyIndex { homes }, capture.version.taken_at)
             .await?;
-        self.ask(second, Question::Keep(name.clone(), copy)).await
+        self.replicate_to(second, name, copy).await
     }
 
     /// Writes the newest versions into the server's record, or why there are none.
@@ -341,8 +341,7 @@ impl Shared {
         if copy.layout == CopyLayout::Archive {
             publishing.not_before = Some(Instant::now() + time_to_send(copy.bytes));
         }
-        self.ask::<()>(second, Question::Keep(name.clone(), copy.clone()))
-            .await?;
+        self.replicate_to(second, name, copy.clone()).await?;
         copy.nodes.push(second);
         files.copy = Some(copy.clone());
         publishing.latest = Some((copy, index));

@@ -66,8 +66,7 @@ impl Shared {
         let files = self.needs(name).and_then(|needs| needs.files);
         let files = files.filter(|files| files.revertible_to().is_some());
         let files = files.ok_or_else(|| PlacementError::NothingToRevert(name.clone()))?;
-        self.ask::<()>(files.holder, Question::Revert(name.clone()))
-            .await?;
+        self.revert_at(files.holder, name).await?;
         self.files.linearize(Deadline::within(WRITE_WITHIN)).await?;
         Ok(())
     }

@@ -8,8 +8,9 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use futures::future::{BoxFuture, join_all};
+use troupe_cluster::Rpc;
 use troupe_cluster::dispatcher::{decode, encode};
-use troupe_cluster::{EntityContext, ObserveTopic, ServiceError};
+use troupe_cluster::{EntityContext, ServiceError};
 use troupe_protocol::api::{Remedy, Severity, Warning, WarningScope};
 use troupe_protocol::cluster::{ClusterStatus, MemberState};
 use troupe_protocol::id::NodeId;
@@ -20,7 +21,7 @@ use troupe_store::StoreError;
 use crate::state::ApiState;
 
 /// The request is the ID of a node, and the response is that node's warning, if it has withdrawn.
-const TOPIC: ObserveTopic = ObserveTopic::new("withdrawal");
+const RPC: Rpc<NodeId, AsJson<Option<Warning>>> = Rpc::new("withdrawal");
 /// The status waits meanwhile.
 const ANSWERED_WITHIN: Duration = Duration::from_millis(500);
 
@@ -87,18 +88,16 @@ pub(crate) fn own_warning(state: &ApiState) -> Option<Warning> {
 /// Answers the other nodes.
 pub fn serve_withdrawals(state: &ApiState) {
     let weak = state.downgrade();
-    let answer = move |request: Bytes, context: EntityContext| -> BoxFuture<'static, _> {
+    state.cluster.serve(RPC, move |node, context| {
         let state = weak.upgrade();
-        Box::pin(async move {
+        async move {
             let state = state.ok_or_else(ServiceError::stopping)?;
-            let node: NodeId = decode(&request)?;
             if node == state.node_id {
-                return encode(&AsJson(own_warning(&state)));
+                return Ok(AsJson(own_warning(&state)));
             }
-            encode(&AsJson(ask(&state, node, node, context.deadline).await))
-        })
-    };
-    state.cluster.observe(TOPIC, Arc::new(answer));
+            Ok(AsJson(ask(&state, node, node, context.deadline).await))
+        }
+    });
 }
 
 /// Sends nothing while all members are up.
@@ -124,8 +123,6 @@ async fn ask(state: &ApiState, asked: NodeId, about: NodeId, deadline: Deadline)
     if !is_linked(state, asked) {
         return None;
     }
-    let response = state
-        .cluster
-        .ask_node::<_, AsJson<Option<Warning>>>(asked, TOPIC, &about, deadline);
+    let response = state.cluster.ask_node(asked, RPC, &about, deadline);
     response.await.ok()?.0
 }

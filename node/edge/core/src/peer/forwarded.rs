@@ -15,7 +15,7 @@ use http::Method;
 use http_body::{Frame, SizeHint};
 use tokio::sync::watch;
 use troupe_cluster::dispatcher::encode;
-use troupe_cluster::{ClusterHandle, EntityContext, ObserveTopic};
+use troupe_cluster::{ClusterHandle, EntityContext};
 
 /// The number of forwarded requests in progress. Only POST requests count: a GET can be repeated, and may be an endless stream.
 #[derive(Debug, Clone, Default)]
@@ -25,15 +25,14 @@ impl ForwardedRequests {
     /// Lets the other nodes wait for the forwarded requests of this node.
     pub fn register(&self, cluster: &ClusterHandle) {
         let requests = self.clone();
-        let answer = move |_, context: EntityContext| -> futures::future::BoxFuture<'static, _> {
+        cluster.serve(troupe_cluster::FINISH_REQUESTS, move |(), context| {
             let mut in_progress = requests.0.subscribe();
-            Box::pin(async move {
+            async move {
                 let finished = in_progress.wait_for(|requests| *requests == 0);
                 let in_time = tokio::time::timeout_at(context.deadline.instant(), finished).await;
-                encode(&in_time.is_ok())
-            })
-        };
-        cluster.observe(ObserveTopic::FINISH_REQUESTS, Arc::new(answer));
+                Ok(in_time.is_ok())
+            }
+        });
     }
 
     /// Counts a request until its response has been read in full or dropped.

@@ -10,14 +10,15 @@ use std::{
 };
 
 use futures::future::BoxFuture;
+use troupe_cluster::Rpc;
 use troupe_cluster::dispatcher::encode;
-use troupe_cluster::{EntityContext, ObserveTopic, ServiceError};
+use troupe_cluster::{EntityContext, ServiceError};
 use troupe_protocol::{cluster::MemberState, id::NodeId};
 use troupe_runtime::Deadline;
 
 use crate::{EdgeState, state::EdgeContext};
 
-const TOPIC: ObserveTopic = ObserveTopic::new("close");
+const RPC: Rpc<(), ()> = Rpc::new("close");
 /// Longest wait for running calls.
 const CALLS_END_WITHIN: Duration = Duration::from_secs(10);
 const CLOSED_WITHIN: Duration = Duration::from_secs(15);
@@ -46,9 +47,9 @@ impl EdgeContext {
 /// Lets other nodes close this one.
 pub fn serve_closing(state: &EdgeState) {
     let weak = state.downgrade();
-    let answer = move |_, context: EntityContext| -> BoxFuture<'static, _> {
+    state.cluster.serve(RPC, move |(), context| {
         let state = weak.upgrade();
-        Box::pin(async move {
+        async move {
             let state = state.ok_or_else(ServiceError::stopping)?;
             state.closed.0.store(true, Ordering::Relaxed);
             let calls_end = Deadline::within(CALLS_END_WITHIN);
@@ -61,16 +62,15 @@ pub fn serve_closing(state: &EdgeState) {
             }
             let flushed = state.audit_log.flush(context.deadline).await;
             flushed.map_err(|error| ServiceError::from(&error))?;
-            encode(&())
-        })
-    };
-    state.cluster.observe(TOPIC, Arc::new(answer));
+            Ok(())
+        }
+    });
 }
 
 /// Closes a drained node, and waits until its history is complete.
 pub async fn close(state: &EdgeState, node: NodeId) {
     let deadline = Deadline::within(CLOSED_WITHIN);
-    if let Err(error) = state.cluster.ask_node::<_, ()>(node, TOPIC, &(), deadline).await {
+    if let Err(error) = state.cluster.ask_node(node, RPC, &(), deadline).await {
         // The node is down.
         tracing::debug!(%node, %error, "removing a node that may still take requests");
     }

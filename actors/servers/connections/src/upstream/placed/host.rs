@@ -27,7 +27,7 @@ use troupe_runtime::{Deadline, OpaqueArc};
 use super::finishing::{end, may_finish};
 use super::interim_messages::{ForwardedQuestions, InterimMessages, PendingQuestions};
 use super::leaving::{finish_calls, moving_away};
-use super::news::TOPIC;
+use super::news::RPC;
 use super::question::{ANSWERS, Answer, Answered, Listed, Part, Question, Text, caller_of};
 use crate::upstream::call::connection_key::ConnectionKey;
 use crate::upstream::call::connection_pool::UpstreamConnectionPool;
@@ -67,37 +67,38 @@ impl UpstreamsHost {
             asked: Arc::default(),
         };
         let (uploads, asked) = (Arc::clone(&host.uploads), Arc::clone(&host.asked));
-        let take =
-            move |message: Bytes, _: EntityContext| -> BoxFuture<'static, Result<Bytes, ServiceError>> {
+        connection_pool
+            .cluster
+            .serve(ANSWERS, move |(server, question), _| {
                 let (uploads, asked) = (Arc::clone(&uploads), Arc::clone(&asked));
-                Box::pin(async move {
-                    let (server, question): (ServerName, Question) = decode(&message)?;
+                async move {
                     let host_state = HostState {
                         uploads: &uploads,
                         asked: &asked,
                     };
                     match host_state.take(&server, question) {
-                        ControlFlow::Break(answered) => encode(&answered),
+                        ControlFlow::Break(answered) => Ok(answered),
                         ControlFlow::Continue(_) => {
                             let detail = "the request is not a response of a client".to_owned();
                             Err(ServiceError::new(Code::Internal, detail))
                         }
                     }
-                })
-            };
-        connection_pool.cluster.observe(ANSWERS, Arc::new(take));
+                }
+            });
         connection_pool.cluster.host(EntityKind::Upstream, Arc::new(host));
-        connection_pool.news.serve(&connection_pool.cluster, TOPIC);
+        connection_pool.news.serve(&connection_pool.cluster, RPC);
     }
 }
 
 impl EntityHost for UpstreamsHost {
+    type Request = Question;
+
     fn ask(
         &self,
         key: String,
-        question: Bytes,
+        question: Question,
         context: EntityContext,
-    ) -> BoxFuture<'static, Result<Bytes, ServiceError>> {
+    ) -> BoxFuture<'static, Result<Answered, ServiceError>> {
         let connection_pool = OpaqueArc::upgrade(&self.connection_pool);
         let (uploads, asked) = (Arc::clone(&self.uploads), Arc::clone(&self.asked));
         Box::pin(async move {
@@ -105,7 +106,6 @@ impl EntityHost for UpstreamsHost {
             // The key of a person's connection is `SERVER/PERSON`.
             let server = ServerName::new(key.split_once('/').map_or(&*key, |(server, _)| server))
                 .map_err(|error| ServiceError::new(Code::InvalidServerName, error.to_string()))?;
-            let question = decode(&question)?;
             let host_state = HostState {
                 uploads: &uploads,
                 asked: &asked,
@@ -131,7 +131,7 @@ impl EntityHost for UpstreamsHost {
                 }
                 question => answer(&connection_pool, &host_state, &server, question, &context).await,
             };
-            encode(&answered)
+            Ok(answered)
         })
     }
 

@@ -10,6 +10,7 @@ use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 use tokio::sync::broadcast;
 use tokio::time::Instant;
+use troupe_cluster::shared_status::StatusRpc;
 use troupe_protocol::id::NodeId;
 use troupe_protocol::mcp::ListKind;
 use troupe_protocol::server::ServerName;
@@ -18,12 +19,11 @@ use troupe_sandbox::Refusal;
 
 use crate::upstream::call::connection_pool::UpstreamConnectionPool;
 use crate::upstream::messages::UpstreamEvent;
-use troupe_cluster::ObserveTopic;
 use troupe_cluster::shared_status::{Page, Reader, SharedStatus, read_all};
 use troupe_runtime::OpaqueArc;
 
 /// The topic of the news.
-pub(super) const TOPIC: ObserveTopic = ObserveTopic::new("upstreams");
+pub(super) const RPC: StatusRpc = StatusRpc::new("upstreams");
 /// Interval at which new log lines are sent to the other nodes.
 const LOGS_SHARED_EVERY: Duration = Duration::from_secs(2);
 /// The information of a server is published up to this length, in bytes.
@@ -228,7 +228,7 @@ pub(in crate::upstream) async fn read_others(connection_pool: &OpaqueArc<Upstrea
         connection_pool: connection_pool.downgrade(),
         events: connection_pool.events.clone(),
     };
-    read_all(connection_pool.cluster.clone(), TOPIC, Arc::new(reader)).await;
+    read_all(connection_pool.cluster.clone(), RPC, Arc::new(reader)).await;
 }
 
 struct NewsReader {

@@ -4,10 +4,12 @@
 
 use serde::{Deserialize, Serialize};
 use serde_json::value::RawValue;
-use troupe_cluster::ObserveTopic;
+use troupe_cluster::EntityRequest;
+use troupe_cluster::Rpc;
 use troupe_outbound::UpstreamError;
 use troupe_protocol::access::Principal;
 use troupe_protocol::mcp::{ListKind, LogLevel};
+use troupe_protocol::server::ServerName;
 use troupe_protocol::wire::AsJson;
 
 use crate::upstream::call::calls::CallerId;
@@ -16,7 +18,7 @@ use crate::upstream::to_client::of_session::SessionNews;
 
 /// Takes answers of clients for requests that finish on a node after their server has moved: the server's name, and a
 /// [`Question::Piece`] or [`Question::Answered`].
-pub(super) const ANSWERS: ObserveTopic = ObserveTopic::new("upstream_answers");
+pub(super) const ANSWERS: Rpc<(ServerName, Question), Answered> = Rpc::new("upstream_answers");
 
 /// A question to the node that runs a server.
 #[derive(Debug, Serialize, Deserialize)]
@@ -24,7 +26,7 @@ pub(super) const ANSWERS: ObserveTopic = ObserveTopic::new("upstream_answers");
     clippy::large_enum_variant,
     reason = "most questions are requests, the largest variant"
 )]
-pub(super) enum Question {
+pub(in crate::upstream) enum Question {
     /// Connects if necessary, and returns the server's information: [`Answer::Text`] with an `UpstreamInfo`.
     Ready,
     /// A request: [`Answer::Result`] or [`Answer::Error`].
@@ -88,6 +90,11 @@ pub(super) enum Question {
     NewerEra,
 }
 
+impl EntityRequest for Question {
+    type Response = Answered;
+    type Partial = Part;
+}
+
 /// The id that a node gives a request: the first half identifies the caller, the rest is random.
 pub(super) fn request_id(caller: Option<CallerId>) -> u128 {
     let caller = caller.map_or_else(|| fastrand::u64(..), |caller| caller.0);
@@ -101,7 +108,7 @@ pub(super) fn caller_of(request: u128) -> CallerId {
 
 /// A text in a question.
 #[derive(Debug, Serialize, Deserialize)]
-pub(super) enum Text {
+pub(in crate::upstream) enum Text {
     Whole(String),
     /// Sent before the question, in pieces.
     Uploaded(u128),
@@ -109,7 +116,7 @@ pub(super) enum Text {
 
 /// A message that precedes the end of an answer.
 #[derive(Debug, Serialize, Deserialize)]
-pub(super) enum Part {
+pub(in crate::upstream) enum Part {
     /// A message of the server that belongs to the request.
     Notification(String),
     /// A piece of the answer's text.
@@ -125,7 +132,7 @@ pub(super) enum Part {
 
 /// The end of an answer.
 #[derive(Debug, Serialize, Deserialize)]
-pub(super) enum Answer {
+pub(in crate::upstream) enum Answer {
     Result(String),
     Error(String),
     /// Any other text that was requested.
@@ -138,7 +145,7 @@ pub(super) type Answered = Result<Answer, UpstreamError>;
 
 /// A list, as JSON text.
 #[derive(Debug, Serialize, Deserialize)]
-pub(super) struct Listed<'a> {
+pub(in crate::upstream) struct Listed<'a> {
     #[serde(borrow)]
     pub items: Vec<&'a RawValue>,
     pub is_private: bool,

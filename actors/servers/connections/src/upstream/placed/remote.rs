@@ -352,9 +352,7 @@ impl Remote {
     ) -> Result<(Answer, String), RemoteCallError> {
         let began = Instant::now();
         let trouble = |error| self.trouble(what, began, error);
-        let stream = self
-            .cluster
-            .stream::<_, Part, Answered>(address, &question, deadline);
+        let stream = self.cluster.stream(address, &question, deadline);
         let mut stream = stream.map_err(trouble)?;
         let mut text = String::new();
         loop {

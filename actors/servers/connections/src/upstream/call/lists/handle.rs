@@ -6,8 +6,9 @@ use std::time::Duration;
 use bytes::Bytes;
 use futures::future::{BoxFuture, join_all};
 use serde::{Deserialize, Serialize};
+use troupe_cluster::Rpc;
 use troupe_cluster::dispatcher::{decode, encode};
-use troupe_cluster::{EntityContext, ObserveTopic, ServiceError};
+use troupe_cluster::{EntityContext, ServiceError};
 use troupe_protocol::cluster::ClusterFormat;
 use troupe_protocol::mcp::{Descriptor, ListKind, Profile};
 use troupe_protocol::server::{Audience, ServerName};
@@ -26,7 +27,7 @@ use crate::upstream::messages::UpstreamEvent;
 pub const FOR_LISTS: &str = "lists";
 
 /// Tells another node a [`ListNews`].
-const TOPIC: ObserveTopic = ObserveTopic::new("list_news");
+const RPC: Rpc<ListNews, bool> = Rpc::new("list_news");
 const TOLD_WITHIN: Duration = Duration::from_secs(1);
 const RENEWED_WITHIN: Duration = Duration::from_secs(5);
 
@@ -151,7 +152,7 @@ impl UpstreamsHandle {
         let mut told = Vec::new();
         for node in membership.members.keys().copied() {
             if node != cluster.node_id() && membership.is_alive(node) {
-                told.push(cluster.ask_node::<_, bool>(node, TOPIC, &news, deadline));
+                told.push(cluster.ask_node(node, RPC, &news, deadline));
             }
         }
         for error in join_all(told).await.into_iter().filter_map(Result::err) {
@@ -199,18 +200,12 @@ impl UpstreamConnectionPool {
 
 /// Answers the news of other nodes, and writes the lists that this node reads.
 pub(in crate::upstream) async fn keep_lists(connection_pool: OpaqueArc<UpstreamConnectionPool>) {
-    // The cluster holds the answer, and the pool holds the cluster.
-    let weak = connection_pool.downgrade();
-    let answer =
-        move |question: Bytes, _: EntityContext| -> BoxFuture<'static, Result<Bytes, ServiceError>> {
-            let connection_pool = weak.upgrade();
-            Box::pin(async move {
-                let connection_pool = connection_pool.ok_or_else(ServiceError::stopping)?;
-                connection_pool.follow_list_news(&decode(&question)?);
-                encode(&true)
-            })
-        };
-    connection_pool.cluster.observe(TOPIC, Arc::new(answer));
+    connection_pool
+        .cluster
+        .serve_with(RPC, &connection_pool.to_arc(), |pool, news, _| async move {
+            pool.follow_list_news(&news);
+            Ok(true)
+        });
     if let Some(stored) = &connection_pool.settings.stored_lists {
         stored.keep_writing(&connection_pool.logs).await;
     }

@@ -179,9 +179,7 @@ impl Remote {
 
     async fn tell(&self, node: NodeId, question: Question, deadline: Deadline) -> Result<(), ClusterError> {
         let message = (self.name.clone(), question);
-        let taken = self
-            .cluster
-            .ask_node::<_, Answered>(node, ANSWERS, &message, deadline);
+        let taken = self.cluster.ask_node(node, ANSWERS, &message, deadline);
         taken.await.map(drop)
     }
 }
