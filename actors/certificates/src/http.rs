@@ -10,6 +10,7 @@ use bytes::{Bytes, BytesMut};
 use http_body_util::{BodyExt, Full};
 use instant_acme::{BodyWrapper, BytesResponse, Error, HttpClient};
 use parking_lot::Mutex;
+use troupe_outbound::http_client;
 use troupe_protocol::retry::retry_after;
 
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
@@ -30,9 +31,8 @@ impl AuthorityClient {
     /// # Errors
     /// When this machine cannot make HTTP requests.
     pub fn new(requested_delay: RequestedDelay) -> Result<Self, Error> {
-        let client = reqwest::Client::builder()
+        let client = http_client::builder()
             .no_gzip()
-            .user_agent(concat!("troupe/", env!("CARGO_PKG_VERSION")))
             .connect_timeout(CONNECT_TIMEOUT)
             .timeout(REQUEST_TIMEOUT)
             .build()

@@ -25,6 +25,7 @@ use serde_json::json;
 use tokio::task::AbortHandle;
 use troupe_protocol::cluster::{Address, EntityKind};
 use troupe_protocol::time::Timestamp;
+use troupe_runtime::clock;
 
 use troupe_cluster::{ActorLocation, ClusterHandle};
 use troupe_runtime::{Actor, ActorError, ActorPath, ChildSpec, Context, Mailbox, System};
@@ -201,7 +202,7 @@ impl Acme {
         if self.is_ordering() || !self.is_owner() {
             return;
         }
-        let now = Timestamp::from(jiff::Timestamp::now());
+        let now = clock::now();
         let step = next_step(&self.record, &self.parts.settings, !self.is_unusable, now);
         if step == Step::Wait {
             return;

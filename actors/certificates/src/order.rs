@@ -13,6 +13,7 @@ use troupe_protocol::access::{SecretName, SecretTemplate, TemplateError};
 use troupe_protocol::error::innermost;
 use troupe_protocol::time::Timestamp;
 use troupe_runtime::Deadline;
+use troupe_runtime::clock;
 use troupe_secrets::vault::{VaultError, VaultHandle};
 use troupe_store::replicated::WRITE_WITHIN;
 use troupe_store::{RecordBatch, ReplicatedTree, Store, StoreError, WriteError};
@@ -169,7 +170,12 @@ impl Authority {
         let error = error.to_string();
         let noted = self.update(RecordBatch::default(), |record| {
             record.order = None;
-            record.retry_at = Some(retry_at(record.failures, requested, now(), fastrand::f64()));
+            record.retry_at = Some(retry_at(
+                record.failures,
+                requested,
+                clock::now(),
+                fastrand::f64(),
+            ));
             record.error = Some(error);
         });
         if let Err(error) = noted.await {
@@ -186,7 +192,7 @@ impl Authority {
             }
             record.order = None;
             record.failures = record.failures.saturating_add(1);
-            record.retry_at = Some(retry_at(record.failures, None, now(), fastrand::f64()));
+            record.retry_at = Some(retry_at(record.failures, None, clock::now(), fastrand::f64()));
         });
         begun.await?;
         let account = self.account().await?;
@@ -388,10 +394,6 @@ impl Authority {
             .write_records(batch, Deadline::within(WRITE_WITHIN))
             .await?)
     }
-}
-
-fn now() -> Timestamp {
-    jiff::Timestamp::now().into()
 }
 
 fn validity(chain: &str) -> Result<(Timestamp, Timestamp), AcmeError> {

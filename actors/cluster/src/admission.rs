@@ -19,6 +19,7 @@ use troupe_protocol::error::{Code, Coded};
 use troupe_protocol::id::NodeId;
 use troupe_protocol::time::Timestamp;
 use troupe_runtime::Deadline;
+use troupe_runtime::clock;
 use troupe_store::life_cycle::{Audit, LifeCycle, PersonalData, Restore};
 use troupe_store::{RecordBatch, ReplicatedTree, Store, Versioned, WriteError};
 
@@ -107,7 +108,7 @@ impl Admission {
         requested_by: Option<NodeId>,
         deadline: Deadline,
     ) -> Result<Invited, ServiceError> {
-        let now = jiff::Timestamp::now();
+        let now = clock::precise();
         self.forget_unneeded(now, requested_by, deadline).await?;
         let membership = Arc::clone(&self.log.membership().borrow());
         let others = membership
@@ -278,7 +279,7 @@ impl Admission {
         if !is_open && !comes_again {
             return Err(unknown());
         }
-        if invitation.expires_at.as_jiff() < jiff::Timestamp::now() {
+        if invitation.expires_at.as_jiff() < clock::precise() {
             let detail = "the join string has expired; create another with `troupe node invite`";
             return Err(refusal(Code::JoinRefused, detail.to_owned()));
         }
@@ -368,6 +369,6 @@ fn member_of(applicant: Applicant) -> Member {
         cluster_address: applicant.cluster_address,
         edge_address: applicant.edge_address,
         version: applicant.version,
-        joined_at: jiff::Timestamp::now().into(),
+        joined_at: clock::now(),
     }
 }

@@ -13,6 +13,7 @@ use troupe_protocol::cluster::frame::{ClusterTiming, WIRE_VERSION_MAX, WIRE_VERS
 use troupe_protocol::cluster::{Epoch, Member, MemberState, NodeLabels, Role};
 use troupe_protocol::error::{Code, Coded};
 use troupe_protocol::id::{ActorPath, NodeId};
+use troupe_runtime::clock;
 use troupe_runtime::{ChildSpec, Strategy, SupervisorSpec, System, boxed_future};
 use troupe_store::life_cycle::PersonalData;
 use troupe_store::{Store, StoreError, TypedTree};
@@ -315,7 +316,7 @@ fn own_member(parts: &ClusterParts) -> Member {
         cluster_address: parts.cluster_address.clone(),
         edge_address: parts.edge_address.clone(),
         version: parts.version.clone(),
-        joined_at: jiff::Timestamp::now().into(),
+        joined_at: clock::now(),
     }
 }
 

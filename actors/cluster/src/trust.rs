@@ -11,6 +11,7 @@ use std::time::Duration;
 use troupe_protocol::id::NodeId;
 use troupe_protocol::time::Timestamp;
 use troupe_runtime::Deadline;
+use troupe_runtime::clock;
 use troupe_store::life_cycle::PersonalData;
 use troupe_store::{RecordBatch, Store, StoreError, TypedTree};
 
@@ -43,7 +44,7 @@ pub(super) struct Trust {
 impl Trust {
     /// Continues with the trust that remains from before this start.
     pub async fn restore(cluster: ClusterHandle, store: &Store, bound: Duration) -> Result<Self, StoreError> {
-        let (tree, now) = (tree(store)?, now());
+        let (tree, now) = (tree(store)?, clock::now());
         let caught_up_at = tree.get(KEY)?;
         if caught_up_at.is_none() && !cluster.is_sole_voter() {
             // Earlier releases stored no time.
@@ -68,7 +69,7 @@ impl Trust {
     }
 
     async fn round(&self) -> Result<(), LogError> {
-        let (began_ns, began_at) = (running_ns(), now());
+        let (began_ns, began_at) = (running_ns(), clock::now());
         if self.cluster.is_sole_voter() {
             self.set(began_ns, self.bound);
             return Ok(());
@@ -88,10 +89,6 @@ impl Trust {
         let trusted_until_ns = &self.cluster.shared.trusted_until_ns;
         trusted_until_ns.store(until_ns, Ordering::Release);
     }
-}
-
-fn now() -> Timestamp {
-    jiff::Timestamp::now().into()
 }
 
 /// The rest of the bound. Nothing remains if the clock was set back, because the age is unknown then.

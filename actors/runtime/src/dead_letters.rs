@@ -1,5 +1,6 @@
 //! What could not be delivered: counted, and the latest kept.
 
+use crate::clock;
 use std::collections::VecDeque;
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 
@@ -23,7 +24,7 @@ impl DeadLetterBox {
         self.total.fetch_add(1, Relaxed);
         let letter = DeadLetter {
             node: None,
-            at: Timestamp::from(jiff::Timestamp::now()),
+            at: clock::now(),
             actor: actor.clone(),
             message: message.to_owned(),
             reason,

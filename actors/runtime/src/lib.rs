@@ -11,6 +11,7 @@
 //! | [`acting`] | on whose behalf a task works |
 //! | [`dead_letters`] | what could not be delivered |
 //! | [`timers`] | timeouts that requests rarely reach |
+//! | [`clock`], `periodic`, `blocking` | the time of day, periodic work, and work that blocks its thread |
 //! | [`warnings`] | what a person should look at |
 //! | `testkit` | probe actors and crash injection for tests |
 //!
@@ -24,11 +25,14 @@
 
 pub mod acting;
 pub mod actor;
+mod blocking;
 mod boxed;
+pub mod clock;
 pub mod dead_letters;
 pub mod deadline;
 pub mod metrics;
 mod opaque;
+mod periodic;
 #[cfg(any(test, feature = "testkit"))]
 pub mod testkit;
 pub mod timers;
@@ -48,9 +52,11 @@ pub use actor::{Actor, ActorError, Message, NoMessage, context, directory, mailb
 /// Each crate that awaits a plain `async fn` compiles it again, with all that it awaits. Put this on a large function that other crates
 /// call: it is then compiled once, with the optimisation of its own crate, and each call costs one allocation.
 pub use async_recursion::async_recursion as boxed_future;
+pub use blocking::{blocking, try_blocking};
 pub use boxed::boxed;
 pub use deadline::Deadline;
 pub use opaque::OpaqueArc;
+pub use periodic::{Tick, Ticker};
 pub use timers::Timers;
 pub use troupe_protocol::id::ActorPath;
 pub use troupe_protocol::observe::ExitReason;

@@ -23,6 +23,7 @@ use troupe_protocol::time::Timestamp;
 use troupe_protocol::trace::{FORWARD_STEP, Outcome, Span, Trace, TraceContext, TraceParent, TraceSummary};
 
 use crate::FastMap;
+use crate::clock;
 
 pub mod export;
 
@@ -407,7 +408,7 @@ impl OpenSpan<'_> {
     }
 
     fn queued_at(&self) -> jiff::Timestamp {
-        let now = jiff::Timestamp::now();
+        let now = clock::precise();
         now.checked_sub(self.began.elapsed() + self.step.waited)
             .unwrap_or(now)
     }

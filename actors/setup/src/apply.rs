@@ -7,13 +7,14 @@ use troupe_protocol::server::NewServer;
 use troupe_protocol::setup::{ApplySetup, RiskKind, Setup, SetupFile};
 use troupe_registry::origin_of;
 use troupe_runtime::Deadline;
+use troupe_runtime::try_blocking;
 use troupe_store::replicated::{Conflict, WRITE_WITHIN};
 use troupe_store::{TreeChange, WriteError};
 use troupe_tools::document::ToolDocument;
 
 use crate::files::{Fault, Files};
 use crate::risks::acceptance;
-use crate::{OTHER_TREES, Order, Plan, SetupError, Setups, blocking, digest, redaction};
+use crate::{OTHER_TREES, Order, Plan, SetupError, Setups, digest, redaction};
 
 const SOURCE_CHARS_MAX: usize = 100;
 /// Stands for an OpenAPI document in a plan that is never committed.
@@ -36,7 +37,7 @@ impl Setups {
     ) -> Result<Plan, SetupError> {
         check_request(request)?;
         let given = request.files.clone();
-        let (files, mut wanted) = blocking(move || Files::read(given)).await?;
+        let (files, mut wanted) = try_blocking(move || Files::read(given)).await?;
         if let Err(fault) = self.derive_account_ids(&mut wanted).await {
             return Err(files.error(&[fault]));
         }
@@ -56,7 +57,7 @@ impl Setups {
             by: by.to_owned(),
             tools,
         };
-        let reading = blocking(move || {
+        let reading = try_blocking(move || {
             let before = draft.export();
             let digest = digest::of_files(&order, &wanted);
             let (before, renamed) = this.rename_in(&mut draft, before, &wanted, &order)?;
@@ -91,7 +92,7 @@ impl Setups {
             }
         }
         let this = self.clone();
-        let plan = blocking(move || {
+        let plan = try_blocking(move || {
             let mut plan = this.plan_in(draft, renamed, before, &wanted, &order)?;
             this.parts.store.guard_changes(&mut plan.batch)?;
             plan.report.digest =

@@ -3,9 +3,10 @@
 use troupe_protocol::server::recipe::BUILTIN_CATALOG;
 use troupe_protocol::setup::{CatalogSetup, ExportedSetup, Setup};
 use troupe_runtime::Deadline;
+use troupe_runtime::try_blocking;
 use troupe_store::replicated::WRITE_WITHIN;
 
-use crate::{SetupError, Setups, blocking, difference, files, names, redaction};
+use crate::{SetupError, Setups, difference, files, names, redaction};
 
 impl Setups {
     /// # Errors
@@ -13,7 +14,7 @@ impl Setups {
     pub async fn export(&self) -> Result<ExportedSetup, SetupError> {
         self.parts.store.linearize(Deadline::within(WRITE_WITHIN)).await?;
         let (draft, this) = (self.draft().await?, self.clone());
-        blocking(move || {
+        try_blocking(move || {
             let (mut setup, mut notes) = (draft.export(), Vec::new());
             for ((_, name), _) in this
                 .stored_sources()?

@@ -13,6 +13,7 @@ use troupe_protocol::setup::{Expectation, GroupSetup, Setup, UserSetup};
 use troupe_provider_registry::ModelsDraft;
 use troupe_registry::RegistryView;
 use troupe_registry::virtual_servers::VirtualServers;
+use troupe_runtime::try_blocking;
 use troupe_store::replicated::TreeFeed;
 use troupe_tools::document::ToolDocument;
 
@@ -22,7 +23,7 @@ use crate::kinds::KINDS;
 use crate::names::{Names, noun_of};
 use crate::references::Need;
 use crate::tools::Tools;
-use crate::{OTHER_TREES, SetupError, SetupParts, Setups, blocking};
+use crate::{OTHER_TREES, SetupError, SetupParts, Setups};
 
 /// A probable mistake in one object. It has names that only administrators may see.
 #[derive(Debug, Clone)]
@@ -62,7 +63,7 @@ impl Setups {
     /// When the store cannot read.
     pub async fn findings(&self, tools: Vec<Arc<ToolDocument>>) -> Result<Arc<Findings>, SetupError> {
         let this = self.clone();
-        blocking(move || {
+        try_blocking(move || {
             let (parts, mut slot) = (&*this.parts, this.findings.lock());
             let views = Views {
                 policy: parts.access.policy().load_full(),

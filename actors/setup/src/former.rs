@@ -9,6 +9,7 @@ use troupe_protocol::difference::FieldChange;
 use troupe_protocol::pattern::matches;
 use troupe_protocol::setup::{Setup, SetupReport};
 use troupe_protocol::time::Timestamp;
+use troupe_runtime::clock;
 
 use crate::difference::{FINDINGS_SHOWN_MAX, Objects, add_field, listed, objects_of};
 use crate::draft::{Draft, Failure};
@@ -46,7 +47,7 @@ impl Setups {
         wanted: &Setup,
         order: &Order,
     ) -> Result<(Setup, Renamed), SetupError> {
-        let (files, now) = (&order.files, Timestamp::from(jiff::Timestamp::now()));
+        let (files, now) = (&order.files, clock::now());
         let (stored_sources, mut notes) = (self.stored_sources()?, Vec::new());
         let mut sources = stored_sources.clone();
         let renames = renames_of(&before, wanted, &sources, order, now);

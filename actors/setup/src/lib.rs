@@ -39,6 +39,7 @@ use std::sync::Arc;
 
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
+use tokio::task::JoinError;
 use troupe_catalog::Catalogs;
 use troupe_identity::access::{AccessError, AccessHandle};
 use troupe_identity::issuer::Issuers;
@@ -49,6 +50,7 @@ use troupe_protocol::error::{Code, Coded};
 use troupe_protocol::setup::ManagedObject;
 use troupe_provider_registry::{LanguageModelError, LanguageModelHandle};
 use troupe_registry::{RegistryDraft, RegistryError, RegistryHandle, SecretSealer, VirtualServersHandle};
+use troupe_runtime::try_blocking;
 use troupe_store::life_cycle::{Audit, LifeCycle, PersonalData, Restore};
 use troupe_store::replicated::staged_tree;
 use troupe_store::{ReplicatedTree, Store, StoreError, WriteError};
@@ -142,6 +144,12 @@ pub enum SetupError {
     Store(#[from] StoreError),
     #[error(transparent)]
     Write(#[from] WriteError),
+}
+
+impl From<JoinError> for SetupError {
+    fn from(error: JoinError) -> Self {
+        Self::Internal(error.to_string())
+    }
 }
 
 impl Coded for SetupError {
@@ -244,14 +252,6 @@ impl Setups {
         let (sealer, format) = (Arc::clone(&parts.sealer), parts.registry.cluster_format());
         let node = parts.registry.node();
         let registry = RegistryDraft::read(&parts.store, sealer, parts.capacity, format, node).await?;
-        blocking(move || Draft::read(parts, registry)).await
+        try_blocking(move || Draft::read(parts, registry)).await
     }
-}
-
-async fn blocking<T: Send + 'static>(
-    work: impl FnOnce() -> Result<T, SetupError> + Send + 'static,
-) -> Result<T, SetupError> {
-    tokio::task::spawn_blocking(work)
-        .await
-        .map_err(|error| SetupError::Internal(error.to_string()))?
 }

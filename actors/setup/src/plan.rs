@@ -6,6 +6,7 @@ use troupe_protocol::access::SecretTemplate;
 use troupe_protocol::server::names_credential;
 use troupe_protocol::server::recipe::BUILTIN_CATALOG;
 use troupe_protocol::setup::{GroupSetup, Setup, SetupAction, SetupReport};
+use troupe_runtime::clock;
 use troupe_store::RecordBatch;
 
 use crate::difference::{FINDINGS_SHOWN_MAX, Objects, between, listed, objects_of};
@@ -233,9 +234,7 @@ fn left_over(
 /// An ended rule is no error, because a file must stay valid as time passes.
 fn ended_rules(wanted: &Setup) -> impl Iterator<Item = Fault> {
     wanted.rules.iter().filter_map(|(name, rule)| {
-        let end = rule
-            .expires_at
-            .filter(|end| end.as_jiff() <= jiff::Timestamp::now())?;
+        let end = rule.expires_at.filter(|end| end.as_jiff() <= clock::precise())?;
         let text = format!("the rule ended at {}, and applies to no caller", end.as_jiff());
         Some(Fault::at(&["rules", name, "expires_at"], text))
     })

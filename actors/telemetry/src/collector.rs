@@ -6,6 +6,8 @@ use std::time::{Duration, SystemTime};
 
 use flate2::Compression;
 use flate2::write::GzEncoder;
+use troupe_outbound::http_client;
+use troupe_runtime::blocking;
 // The responses for metrics and logs have the same fields as that for traces.
 use opentelemetry_proto::tonic::collector::trace::v1::{
     ExportTracePartialSuccess as PartialSuccess, ExportTraceServiceResponse as ExportResponse,
@@ -81,7 +83,7 @@ impl RequestBody {
         if is_compressed {
             let plain = request.encode_to_vec();
             // Thousands of spans would block a runtime thread.
-            if let Ok(Ok(bytes)) = tokio::task::spawn_blocking(move || gzip(&plain)).await {
+            if let Ok(Ok(bytes)) = blocking(move || gzip(&plain)).await {
                 return Self { bytes, is_compressed };
             }
         }
@@ -109,11 +111,8 @@ impl Collector {
     /// # Errors
     /// When the HTTP client cannot be created.
     pub fn new(settings: &TelemetrySettings) -> Result<Self, String> {
-        // Installing twice is refused, which is fine: one is in place.
-        let _ = rustls::crypto::ring::default_provider().install_default();
-        let mut client = Client::builder()
+        let mut client = http_client::builder()
             .no_gzip()
-            .user_agent(concat!("troupe/", env!("CARGO_PKG_VERSION")))
             .timeout(settings.timeout)
             .redirect(reqwest::redirect::Policy::none());
         let mut urls = [&settings.traces, &settings.metrics, &settings.logs]
@@ -307,9 +306,8 @@ mod tests {
     }
 
     fn collector() -> Collector {
-        let _ = rustls::crypto::ring::default_provider().install_default();
         Collector {
-            client: Client::builder().no_proxy().build().unwrap(),
+            client: http_client::builder().no_proxy().build().unwrap(),
             headers: HeaderMap::new(),
         }
     }

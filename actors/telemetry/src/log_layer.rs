@@ -10,6 +10,7 @@ use tracing::{Event, Level, Subscriber};
 use tracing_subscriber::Layer;
 use tracing_subscriber::layer::Context;
 use troupe_runtime::TraceContext;
+use troupe_runtime::clock;
 
 use crate::queue::Queue;
 
@@ -81,7 +82,7 @@ fn is_exported(target: &str) -> bool {
 }
 
 pub(crate) fn now_unix_ns() -> u64 {
-    u64::try_from(jiff::Timestamp::now().as_nanosecond()).unwrap_or_default()
+    u64::try_from(clock::precise().as_nanosecond()).unwrap_or_default()
 }
 
 #[derive(Default)]

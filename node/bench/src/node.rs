@@ -5,6 +5,7 @@ use std::{path::Path, process::Stdio, time::Duration};
 use reqwest::Method;
 use serde_json::Value;
 use tokio::process::Child;
+use troupe_outbound::http_client;
 use troupe_testbed::{
     address::lasting_address,
     node::{NodeCommand, admin_key, wait_ready},
@@ -72,7 +73,7 @@ pub struct BenchNode {
 impl BenchNode {
     /// Starts a node and waits until it is ready.
     pub async fn start(mut setup: NodeSetup) -> Result<Self, BenchError> {
-        let http = reqwest::Client::builder()
+        let http = http_client::builder()
             .no_gzip()
             .no_proxy()
             .timeout(REQUEST_TIMEOUT)

@@ -126,11 +126,9 @@ impl Client {
             None if target.node.is_none() || target.data.is_some() => key_of(&folder)?,
             None => None,
         };
-        let http = reqwest::Client::builder()
-            .no_gzip()
+        let http = crate::system::http_builder()
             .connect_timeout(CONNECT_TIMEOUT)
             .timeout(ANSWER_TIMEOUT)
-            .no_proxy()
             .build()
             .map_err(|error| CliError::Failed(format!("cannot create an HTTP client: {error}")))?;
         Ok(Self {

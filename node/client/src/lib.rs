@@ -24,6 +24,7 @@ mod prompt;
 mod readers;
 mod running_calls;
 pub mod servers;
+pub mod system;
 mod target;
 pub mod text_file;
 mod tool_details;

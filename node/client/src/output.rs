@@ -215,7 +215,7 @@ pub fn counted(count: u64, noun: &str) -> String {
 
 /// `3 s ago`.
 pub fn ago(at: Timestamp) -> String {
-    let elapsed_ms = jiff::Timestamp::now().as_millisecond() - at.unix_ms();
+    let elapsed_ms = crate::system::now().as_millisecond() - at.unix_ms();
     match u64::try_from(elapsed_ms).unwrap_or(0) {
         0..1_000 => "just now".to_owned(),
         elapsed_ms => format!("{} ago", duration(elapsed_ms)),

@@ -10,6 +10,7 @@ use troupe_client::output::Output;
 use troupe_documents::index::{PassageText, SearchQuery, Segment, Vectors, search};
 use troupe_documents::passages::PassageLocation;
 use troupe_router::index::dense::whole;
+use troupe_runtime::blocking;
 
 use super::{retrieval::RetrievalArgs, show};
 
@@ -43,7 +44,7 @@ pub async fn run(args: DocumentsArgs, output: Output) -> Result<ExitCode, CliErr
         return Ok(code);
     }
     output.note("making passages");
-    let measured = tokio::task::spawn_blocking(move || measure(&args)).await;
+    let measured = blocking(move || measure(&args)).await;
     let limits = measured.map_err(super::interrupted)?;
     show(
         Report::new(&limits, vec![limits_table(&limits).into()]).map_err(super::failed)?,

@@ -14,6 +14,7 @@ use troupe_documents::bench::{RetrievalFigures, RetrievalReport, RowsFile};
 use troupe_multimodal::files::RERANKER;
 use troupe_multimodal::reranking::CrossEncoder;
 use troupe_router::bench::Embed;
+use troupe_runtime::blocking;
 
 use super::{
     model_folders,
@@ -63,7 +64,7 @@ impl RetrievalArgs {
         };
         let (lexical, models) = (self.lexical, self.models.clone());
         // The model and the ranking keep a core busy: not on the runtime's threads.
-        let measured = tokio::task::spawn_blocking(move || measure(&files, lexical, models.as_deref())).await;
+        let measured = blocking(move || measure(&files, lexical, models.as_deref())).await;
         let report = measured.map_err(super::interrupted)??;
         let answer = serde_json::to_value(&report).map_err(|error| CliError::Failed(error.to_string()))?;
         output.show(answer, |_: serde_json::Value| in_words(&report))?;

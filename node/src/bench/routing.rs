@@ -22,6 +22,7 @@ use troupe_protocol::routing::ModelState;
 use troupe_router::bench;
 use troupe_router::bench::figures::Scores;
 use troupe_router::bench::{CatalogLine, Embed, QueryLine, RankingFigures, RoutingReport, TimeFigures};
+use troupe_runtime::blocking;
 use url::Url;
 
 use super::calls::{self, Remembering};
@@ -78,7 +79,7 @@ pub struct RoutingArgs {
 pub async fn run(args: RoutingArgs, output: Output) -> Result<ExitCode, CliError> {
     let shown_misses = args.misses;
     // The model and the ranking keep a core busy: not on the runtime's threads.
-    let measured = tokio::task::spawn_blocking(move || measure(&args)).await;
+    let measured = blocking(move || measure(&args)).await;
     let mut report = measured.map_err(super::interrupted)??;
     report.misses.truncate(shown_misses);
     let answer = serde_json::to_value(&report).map_err(|error| CliError::Failed(error.to_string()))?;

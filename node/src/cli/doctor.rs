@@ -27,6 +27,7 @@ use troupe_multimodal::files::{HIBARI, KOKORO, MOONSHINE, ModelRequirement, PP_O
 use troupe_outbound::programs::install_hint;
 use troupe_phrasebook::routing::planner::file;
 use troupe_protocol::routing::ModelState;
+use troupe_runtime::clock;
 use troupe_store::{Store, StoreError};
 
 use super::model;
@@ -250,7 +251,7 @@ fn certificate(config: &Config) -> Option<Check> {
         Ok(store) => store,
         Err(error) => return Some(Check::new("certificate", Verdict::Error, error.to_string())),
     };
-    if let Some(warning) = store.warnings(jiff::Timestamp::now()).pop() {
+    if let Some(warning) = store.warnings(clock::precise()).pop() {
         return Some(Check::new("certificate", Verdict::Warning, warning.text));
     }
     let status = store.status();
@@ -507,7 +508,7 @@ fn pause() {
 }
 
 fn clock() -> Check {
-    let now = jiff::Timestamp::now();
+    let now = clock::precise();
     if now.as_millisecond() < CLOCK_UNIX_MS_MIN {
         return Check::new(
             "clock",

@@ -13,6 +13,7 @@ use tracing_subscriber::{Layer, layer::Context};
 use troupe_edge_api::rest::log;
 use troupe_protocol::node_log::{NodeLogLevel, NodeLogLine};
 use troupe_protocol::text::shortened;
+use troupe_runtime::clock;
 use troupe_secrets::sensitive;
 
 /// Maximum length of the message, and of each field.
@@ -31,7 +32,7 @@ impl<S: Subscriber> Layer<S> for KeptLines {
             _ => return,
         };
         let mut line = Line(NodeLogLine {
-            at: jiff::Timestamp::now().into(),
+            at: clock::now(),
             level,
             target: event.metadata().target().to_owned(),
             message: String::new(),

@@ -4,6 +4,7 @@ use std::path::{Path, PathBuf};
 
 use troupe_client::mcp_clients::connect::members::{MEMBERS_FILE, MembersFile};
 use troupe_edge::EdgeState;
+use troupe_runtime::blocking;
 use troupe_store::files;
 
 /// Stores the addresses whenever the members change. Ends with the node.
@@ -27,7 +28,7 @@ pub async fn store(data: PathBuf, state: EdgeState) {
         };
         if stored.as_ref() != Some(&urls) {
             let (folder, content) = (data.clone(), urls.clone());
-            let written = tokio::task::spawn_blocking(move || write(&folder, content)).await;
+            let written = blocking(move || write(&folder, content)).await;
             match written {
                 Ok(Ok(())) => stored = Some(urls),
                 Ok(Err(error)) => {

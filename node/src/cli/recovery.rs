@@ -9,6 +9,7 @@ use std::{env, os::unix::process::CommandExt, path::Path, process::Command, time
 use secrecy::SecretString;
 use troupe_client::error::CliError;
 use troupe_config::Config;
+use troupe_runtime::blocking;
 use troupe_store::{StoreError, files};
 
 use super::rejoin;
@@ -70,7 +71,7 @@ async fn until_writable(data: &Path) {
     loop {
         tokio::time::sleep(TRY_EVERY).await;
         let data = data.to_owned();
-        let tried = tokio::task::spawn_blocking(move || files::check_writable(&data, SPACE_BYTES));
+        let tried = blocking(move || files::check_writable(&data, SPACE_BYTES));
         if matches!(tried.await, Ok(Ok(()))) {
             return;
         }

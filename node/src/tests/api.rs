@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use troupe_edge_api::rest::openapi;
+use troupe_runtime::clock;
 
 use super::*;
 
@@ -262,11 +263,9 @@ async fn a_backup_of_release_0_1_can_be_restored() {
     let backups = &bed.node.state.backups;
     let mut file = tempfile::tempfile().unwrap();
     let authority = backups.authority.clone();
-    let made = backups.log.backup(
-        file.try_clone().unwrap(),
-        authority,
-        jiff::Timestamp::now().into(),
-    );
+    let made = backups
+        .log
+        .backup(file.try_clone().unwrap(), authority, clock::now());
     made.await.unwrap();
     let mut backup = Vec::new();
     file.rewind().unwrap();

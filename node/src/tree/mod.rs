@@ -36,6 +36,7 @@ use std::sync::Arc;
 use crate::stored_trees;
 use secrecy::SecretString;
 use tokio::time::Instant;
+use troupe_runtime::blocking;
 
 use troupe_blobs::BlobService;
 use troupe_cluster::StartedCluster;
@@ -245,15 +246,15 @@ async fn open_store(data: &Path, name: Option<NodeName>) -> Result<(Store, Optio
         StartError::Tree(format!("internal error while opening the data folder ({panic})"))
     };
     let path = data.to_owned();
-    let folder = tokio::task::spawn_blocking(move || DataFolder::take(&path));
+    let folder = blocking(move || DataFolder::take(&path));
     let folder = folder.await.map_err(ended)??;
     let path = data.to_owned();
-    let record = tokio::task::spawn_blocking(move || NodeRecord::begin_next_start(&path, name));
+    let record = blocking(move || NodeRecord::begin_next_start(&path, name));
     // Before servers start again. The lock guarantees that no other node runs them.
     let path = data.to_owned();
-    let orphans = tokio::task::spawn_blocking(move || orphans::end_orphans(&path));
+    let orphans = blocking(move || orphans::end_orphans(&path));
     // Recovery after a crash reads the whole log, so it does not run on the runtime's threads.
-    let store = tokio::task::spawn_blocking(move || {
+    let store = blocking(move || {
         let store = Store::open_in(folder)?;
         stored_trees::open(&store)?;
         store.inspect_in_background();

@@ -18,6 +18,7 @@ use troupe_protocol::{
 };
 use troupe_registry::{RegistryEvent, RegistryHandle};
 use troupe_runtime::Deadline;
+use troupe_runtime::blocking;
 use troupe_secrets::vault::VaultHandle;
 
 /// Timeout for reading a login from the vault.
@@ -243,7 +244,7 @@ impl SecretSource for KeptSecrets {
     ) -> BoxFuture<'a, Result<Arc<str>, SecretFailure>> {
         let (documents, server, digest) = (self.documents.clone(), server.clone(), digest.to_owned());
         Box::pin(async move {
-            let reading = tokio::task::spawn_blocking(move || documents.get(&server, &digest)).await;
+            let reading = blocking(move || documents.get(&server, &digest)).await;
             let read = reading.map_err(|_| DocumentError::Internal);
             let text = read.and_then(|text| text).map_err(|error| failure(&error))?;
             Ok(Arc::from(text))

@@ -57,7 +57,10 @@ impl Bed {
             .await;
         assert_eq!(asked.unwrap().turn.status, TurnStatus::Answered);
         let url = format!("http://{}/healthz", self.node.state.config.edge.listen);
-        let client = reqwest::Client::builder().timeout(SOON).build().unwrap();
+        let client = troupe_client::system::http_builder()
+            .timeout(SOON)
+            .build()
+            .unwrap();
         assert_eq!(client.get(url).send().await.unwrap().status(), 200);
     }
 }

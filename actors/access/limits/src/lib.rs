@@ -138,7 +138,7 @@ impl Actor for Limits {
         ctx.spawn("follow the limits", nudges);
         self.context.ages.read_all(&self.context.trees)?;
         self.read_limits()?;
-        ctx.send_after(TICK, LimitsMessage::Tick);
+        ctx.every(TICK, LimitsMessage::Tick);
         Ok(())
     }
 
@@ -158,7 +158,7 @@ impl Actor for Limits {
                     }
                 });
             }
-            LimitsMessage::Tick => self.tick(ctx),
+            LimitsMessage::Tick(_tick) => self.tick(ctx),
         }
         Ok(())
     }
@@ -201,7 +201,6 @@ impl Limits {
     }
 
     fn tick(&mut self, ctx: &Context<Self>) {
-        ctx.send_after(TICK, LimitsMessage::Tick);
         self.ticks += 1;
         let rules = self.context.rules.load_full();
         for account in rules.places_in_use() {

@@ -4,6 +4,7 @@ use std::fmt;
 use std::sync::Arc;
 
 use troupe_protocol::limits::Limit;
+use troupe_runtime::Tick;
 use troupe_runtime::{Mailbox, Reply};
 use troupe_store::ReplicatedTree;
 use troupe_store::apply_changes::apply_here;
@@ -21,7 +22,7 @@ pub enum LimitsMessage {
     /// A loan of this node is nearly used up.
     Refill(BorrowedCount),
     /// Report the number of running calls to the owners, and remove unused counts.
-    Tick,
+    Tick(Tick),
 }
 
 /// A count that needs another loan.

@@ -8,6 +8,7 @@ use troupe_cluster::ActorLocation;
 use troupe_protocol::cluster::{Address, EntityKind};
 use troupe_protocol::id::NodeId;
 use troupe_runtime::Deadline;
+use troupe_runtime::clock;
 use troupe_store::replicated::RecordVersion;
 use troupe_store::{RecordBatch, WriteError};
 
@@ -262,7 +263,7 @@ impl Owner<'_> {
         version: Option<RecordVersion>,
     ) -> Result<RecordVersion, WriteError> {
         let loans = &self.limits.trees.loans;
-        let at = jiff::Timestamp::now().into();
+        let at = clock::now();
         let record = ledger.record(now_ms(), fastrand::u64(..), at);
         let mut batch = RecordBatch::default();
         loans.guard_into(&mut batch, self.key, version);

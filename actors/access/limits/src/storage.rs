@@ -5,6 +5,7 @@ use std::collections::HashMap;
 use parking_lot::Mutex;
 use troupe_protocol::limits::Limit;
 use troupe_protocol::time::Timestamp;
+use troupe_runtime::clock;
 use troupe_store::life_cycle::{Audit, AuditedKind, LifeCycle, PersonalData, Restore};
 use troupe_store::{ReplicatedTree, Store, StoreError, TreeChange, TreeFeed};
 
@@ -156,6 +157,6 @@ pub(super) fn concerns_limits(changed: &TreeChange) -> bool {
 
 /// The age of a record by the wall clock; zero if the clocks disagree.
 pub(super) fn wall_age_ms(at: Timestamp) -> u64 {
-    let now = Timestamp::from(jiff::Timestamp::now());
+    let now = clock::now();
     u64::try_from(now.unix_ms() - at.unix_ms()).unwrap_or(0)
 }

@@ -9,6 +9,7 @@ use tokio::time::Instant;
 use troupe_cluster::testkit::Net;
 use troupe_protocol::access::Principal;
 use troupe_protocol::limits::{Limit, LimitDefinition, LimitPeriod, LimitShare, WhenUnavailable};
+use troupe_runtime::clock;
 use troupe_runtime::{Root, SystemConfig, testkit};
 use troupe_store::replicated::testkit::{Together, join, part};
 use troupe_store::{Store, WriteError};
@@ -64,7 +65,7 @@ impl Bed {
         let limit = Limit {
             name: name.to_owned(),
             definition,
-            updated_at: jiff::Timestamp::now().into(),
+            updated_at: clock::now(),
             updated_by: Principal::node().name,
         };
         self.nodes[0].0.tree().put(name, &limit).await.unwrap();

@@ -11,6 +11,7 @@ use troupe_protocol::limits::{
 };
 use troupe_protocol::time::Timestamp;
 use troupe_runtime::Deadline;
+use troupe_runtime::clock;
 
 use crate::definition::{MICROS, NANOS};
 use crate::gate::user_of;
@@ -134,7 +135,7 @@ impl LimitsHandle {
             Answer::InUse { units } => (units, None),
             _ => return None,
         };
-        let now = jiff::Timestamp::now().as_millisecond();
+        let now = clock::unix_ms();
         let renews_at = renewed_in_ms.map(|ms| Timestamp::from_unix_ms(now.saturating_add_unsigned(ms)));
         Some(InUse { units, renews_at })
     }

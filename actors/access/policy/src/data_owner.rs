@@ -11,12 +11,13 @@ use troupe_protocol::access::ErasedUser;
 use troupe_protocol::error::{Code, Coded};
 use troupe_protocol::id::NodeId;
 use troupe_protocol::time::Timestamp;
+use troupe_runtime::blocking;
+use troupe_runtime::clock;
 
 use crate::audit::AuditHandle;
 use crate::call_records::{CallRecordError, CallRecordsHandle, erase_former_records};
 use crate::erasure::Erasure;
 use crate::kept::KeptHandle;
-use crate::now;
 
 /// A step that can be repeated.
 pub type Step<'a, T = ()> = BoxFuture<'a, Result<T, ServiceError>>;
@@ -77,18 +78,6 @@ pub fn failed(error: impl Coded) -> ServiceError {
     ServiceError::from(&error)
 }
 
-/// Runs blocking work outside the async threads.
-///
-/// # Errors
-/// When the node is stopping.
-pub async fn in_background<T: Send + 'static>(
-    work: impl FnOnce() -> T + Send + 'static,
-) -> Result<T, ServiceError> {
-    tokio::task::spawn_blocking(work)
-        .await
-        .map_err(|_| ServiceError::stopping())
-}
-
 impl DataOwner for KeptHandle {
     fn sweep(&self) -> Step<'_> {
         Box::pin(async { self.sweep().await.map(drop).map_err(failed) })
@@ -96,10 +85,10 @@ impl DataOwner for KeptHandle {
 
     fn compact(&self) -> Step<'_, Remains> {
         let kept = self.clone();
-        Box::pin(in_background(move || {
+        Box::pin(blocking(move || {
             let mut remains = Remains::default();
             if let Some(time) = kept.expired_remain_for() {
-                let end = now().plus(time);
+                let end = clock::now().plus(time);
                 remains.notes.push(format!(
                     "the records of expired results remain until a compaction after {end}"
                 ));
@@ -164,7 +153,7 @@ impl DataOwner for FormerCallRecords {
         let data = self.0.clone();
         let erasure = local.erasure.clone();
         Box::pin(async {
-            let erased = in_background(move || erase_former_records(&data, &erasure)).await?;
+            let erased = blocking(move || erase_former_records(&data, &erasure)).await?;
             erased.map_err(CallRecordError::from).map_err(failed)?;
             Ok(true)
         })

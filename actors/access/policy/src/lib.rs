@@ -47,7 +47,3 @@ pub use rules::decision::{Decision, Policy, PolicyRecords, Reason};
 pub use rules::handle::PolicyHandle;
 pub use rules::impact::{Known, impact_of};
 pub use rules::pinned::PinnedCaller;
-
-fn now() -> troupe_protocol::time::Timestamp {
-    jiff::Timestamp::now().into()
-}

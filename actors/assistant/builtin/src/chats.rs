@@ -4,6 +4,7 @@ use serde::Deserialize;
 use serde_json::{Value, json};
 use troupe_protocol::access::Principal;
 use troupe_protocol::error::Code;
+use troupe_runtime::blocking;
 
 use super::server::{BuiltinServices, failure, refused, stopping, structured};
 use troupe_conversation::FoundTurn;
@@ -21,7 +22,7 @@ pub async fn search(services: &BuiltinServices, arguments: SearchChats, principa
     };
     let (principal, limit) = (principal.clone(), arguments.limit.unwrap_or(TURNS_DEFAULT));
     let search = move || conversations.search_turns(&arguments.query, limit, &principal);
-    match tokio::task::spawn_blocking(search).await {
+    match blocking(search).await {
         Ok(Ok(turns)) => structured(Value::String(in_words(&turns)), json!({ "turns": turns })),
         Ok(Err(error)) => failure(&error),
         Err(panic) => refused(Code::Internal, panic),

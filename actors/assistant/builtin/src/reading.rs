@@ -9,6 +9,7 @@ use troupe_policy::guards::{with_notice, with_structured_notice};
 use troupe_protocol::access::Principal;
 use troupe_protocol::error::Code;
 use troupe_protocol::jsonrpc::RawReply;
+use troupe_runtime::blocking;
 
 use super::results;
 use super::server::{BuiltinServices, failure, refused, said, shown, structured};
@@ -205,7 +206,7 @@ pub async fn result(
             .and_then(|notice| result_with_notice(&result, notice))
             .unwrap_or(result)
     };
-    let read = tokio::task::spawn_blocking(read).await;
+    let read = blocking(read).await;
     read.unwrap_or_else(|panic| refused(Code::Internal, panic))
 }
 

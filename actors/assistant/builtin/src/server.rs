@@ -220,7 +220,7 @@ impl Builtin {
                 let status = (self.services.status)();
                 Ok(structured(status.clone(), status))
             }
-            "current_time" => clock::current_time(read(arguments)?, Timestamp::now()),
+            "current_time" => clock::current_time(read(arguments)?, troupe_runtime::clock::precise()),
             "calculate" => {
                 let super::calculator::Calculate { expression } = read(arguments)?;
                 Ok(self.services.calculator.calculate(&expression).await)

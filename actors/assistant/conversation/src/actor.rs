@@ -10,13 +10,13 @@ use tokio::task::AbortHandle;
 use troupe_protocol::access::Principal;
 use troupe_protocol::conversation::Scope;
 use troupe_protocol::id::{ConversationId, CorrelationId, TurnId};
+use troupe_runtime::clock;
 use troupe_runtime::{Actor, ActorError, Context, Deadline, Reply, TimerHandle};
 use troupe_store::WriteError;
 
 use super::calling::forms::OpenForm;
 use super::eviction::Activity;
 use super::messages::{Answer, ConversationMessage, MessageDetails};
-use super::now;
 use super::shared::{ConversationContext, EventSender};
 use super::state::{ConversationState, Effect};
 use super::steps::holding::Held;
@@ -333,7 +333,7 @@ impl ConversationActor {
         let (turn_id, correlation_id, said) = (turn.id, turn.correlation_id, turn.answer.clone());
         // The time of long calls does not count.
         let since = last_step_at.filter(|_| self.shared.has_long_calls(&self.state));
-        let age_ms = now()
+        let age_ms = clock::now()
             .unix_ms()
             .saturating_sub(since.unwrap_or(unfinished.since).unix_ms());
         let waited: Duration = turn.calls.iter().map(wait_of).sum();

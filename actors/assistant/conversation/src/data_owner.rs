@@ -6,6 +6,7 @@ use troupe_policy::data_owner::{DataOwner, Step, failed};
 use troupe_policy::erasure::Erasure;
 use troupe_protocol::access::{ErasedUser, Principal, Role};
 use troupe_runtime::Deadline;
+use troupe_runtime::clock;
 
 use crate::record::ConversationKind;
 use crate::{ConversationError, ConversationsHandle};
@@ -17,7 +18,7 @@ impl DataOwner for ConversationsHandle {
         Box::pin(async {
             let deadline = Deadline::within(SWEPT_WITHIN);
             for kind in ConversationKind::ALL {
-                while self.sweep(kind, jiff::Timestamp::now().into()).await && !deadline.is_over() {}
+                while self.sweep(kind, clock::now()).await && !deadline.is_over() {}
             }
             Ok(())
         })

@@ -16,6 +16,8 @@ use troupe_protocol::event::FlowStep;
 use troupe_protocol::id::{ConversationId, TurnId};
 use troupe_protocol::openai::question::Speaker;
 use troupe_protocol::time::Timestamp;
+use troupe_runtime::blocking;
+use troupe_runtime::clock;
 
 use super::error::ConversationError;
 use super::handle::{ConversationsHandle, TEXT_BYTES_MAX, check_length};
@@ -210,7 +212,7 @@ impl ConversationsHandle {
         principal: &Principal,
         find: impl Fn(&ConversationRecord) -> Option<T>,
     ) -> Option<T> {
-        let (index, owners, now) = (&self.shared.trees.index, Owner::all_of(principal), super::now());
+        let (index, owners, now) = (&self.shared.trees.index, Owner::all_of(principal), clock::now());
         let kinds = [ConversationKind::ByThread, ConversationKind::SingleQuestion];
         kinds.into_iter().find_map(|kind| {
             let own = owners
@@ -253,7 +255,7 @@ impl ConversationsHandle {
             return false;
         }
         let conversations = self.clone();
-        let past = tokio::task::spawn_blocking(move || {
+        let past = blocking(move || {
             let records = conversations
                 .shared
                 .trees

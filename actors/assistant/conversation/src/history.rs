@@ -3,13 +3,14 @@
 use troupe_protocol::access::EarlierRead;
 use troupe_protocol::id::{ConversationId, TurnId};
 use troupe_protocol::openai::question::Speaker;
+use troupe_runtime::clock;
 use troupe_store::WriteError;
 use ulid::Ulid;
 
 use super::calling::received::store_reads;
 use super::storage::contents::{ContentName, Contents};
 use super::thinking::{Entry, Reading, Reply, Transcript};
-use super::{ConversationsHandle, TurnPosition, now};
+use super::{ConversationsHandle, TurnPosition};
 
 /// The newest messages that are kept of a client's history: more than any model reads.
 const HISTORY_BYTES_MAX: usize = 4 * 1024 * 1024;
@@ -52,7 +53,12 @@ impl ConversationsHandle {
             .iter()
             .any(|(speaker, _)| matches!(speaker, Speaker::Assistant))
         {
-            store_reads(&self.shared.trees.contents, id, vec![EarlierRead::unknown(now())]).await?;
+            store_reads(
+                &self.shared.trees.contents,
+                id,
+                vec![EarlierRead::unknown(clock::now())],
+            )
+            .await?;
         }
         Ok(())
     }

@@ -8,10 +8,12 @@ use std::time::Duration;
 use serde_json::json;
 use troupe_protocol::id::ConversationId;
 use troupe_protocol::long_call::LongCallId;
+use troupe_runtime::Ticker;
+use troupe_runtime::clock;
 
 use super::ConversationsHandle;
 use super::storage::record::ConversationKind;
-use super::{now, watch};
+use super::watch;
 use troupe_runtime::{Actor, ActorError, Context};
 use troupe_tool_calls::long;
 
@@ -119,15 +121,16 @@ impl Keeper {
 async fn sweep(conversations: ConversationsHandle) {
     let mut until_saved = 0;
     let mut missing = HashSet::new();
+    let mut ticker = Ticker::new(SWEEP_EVERY);
     loop {
-        tokio::time::sleep(SWEEP_EVERY).await;
+        ticker.tick().await;
         missing = sweep_files(&conversations, &missing).await;
         for kind in [ConversationKind::ByThread, ConversationKind::SingleQuestion] {
-            conversations.sweep(kind, now()).await;
+            conversations.sweep(kind, clock::now()).await;
         }
         if until_saved > 0 {
             until_saved -= 1;
-        } else if !conversations.sweep(ConversationKind::Saved, now()).await {
+        } else if !conversations.sweep(ConversationKind::Saved, clock::now()).await {
             until_saved = SAVED_SWEEP_AFTER;
         }
     }

@@ -77,9 +77,5 @@ pub use thinking::services as model_services;
 pub use troupe_tool_calls::{CallFailure, ToolCaller};
 pub use turns_by_id::TurnPosition;
 
-fn now() -> Timestamp {
-    Timestamp::from(jiff::Timestamp::now())
-}
-
 #[cfg(test)]
 mod tests;

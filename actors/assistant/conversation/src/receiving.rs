@@ -4,14 +4,15 @@ use tokio::time::Instant;
 use troupe_protocol::api::ApprovalDecision;
 use troupe_protocol::conversation::ConversationSummary;
 use troupe_protocol::id::TurnId;
+use troupe_runtime::clock;
 
 use super::actor::{Assignment, ConversationActor};
 use super::calling::forms::OpenForm;
 use super::error::ConversationError;
 use super::messages::{Answer, ConversationMessage, MessageDetails};
+use super::replacing;
 use super::state::{ApprovalChoice, ConversationState, TURNS_MAX};
 use super::write_failures::WRITE_AGAIN_AFTER;
-use super::{now, replacing};
 use troupe_router::responder::Response;
 use troupe_runtime::{ActorError, Context};
 
@@ -164,7 +165,7 @@ impl ConversationActor {
         let turn_id = turn.turn_id;
         self.take(turn, String::new(), ctx);
         self.asker = Some((reply, turn_id));
-        let effects = self.state.said(text, details.attachments, now());
+        let effects = self.state.said(text, details.attachments, clock::now());
         let replaces = replaced.as_ref().map(|replaced| replaced.first);
         let effects = replacing::noted(effects, replaces, details.client.as_ref());
         self.perform(effects, ctx).await;
@@ -211,7 +212,7 @@ impl ConversationActor {
             .lead_by_model(self.shared.services.router.language_models().is_any());
         self.asker = Some((reply, turn.turn_id));
         self.take(turn, said, ctx);
-        let effects = self.state.continued(choice, now());
+        let effects = self.state.continued(choice, clock::now());
         self.perform(effects, ctx).await;
     }
 
@@ -232,7 +233,7 @@ impl ConversationActor {
                     current.may_hold &= planned.iter().all(|call| call.safe_to_repeat && !call.may_change);
                 }
                 self.store_with_next_step(kept);
-                let effects = self.state.responded(*response, model, now());
+                let effects = self.state.responded(*response, model, clock::now());
                 self.perform(effects, ctx).await;
             }
             ConversationMessage::CallProgressed {
@@ -290,7 +291,7 @@ impl ConversationActor {
                     current.may_hold = false;
                 }
                 self.store_with_next_step(Some(stage));
-                let effects = self.state.script_waits(number, &planned, now());
+                let effects = self.state.script_waits(number, &planned, clock::now());
                 self.perform(effects, ctx).await;
             }
             ConversationMessage::WorkPanicked { turn_id } if self.is_current(turn_id) => {

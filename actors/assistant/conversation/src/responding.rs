@@ -10,7 +10,9 @@ use serde_json::Value;
 use troupe_protocol::api::FormReply;
 use troupe_protocol::approval::Approval;
 use troupe_protocol::conversation::{CallForm, Scope, Turn};
+use troupe_runtime::clock;
 
+use super::ConversationMessage;
 use super::actor::{ConversationActor, CurrentTurn};
 use super::calling::submission;
 use super::calling::toolbox::TurnTools;
@@ -18,7 +20,6 @@ use super::state::ConversationState;
 use super::storage::contents::{ContentName, Contents};
 use super::thinking::{AnswerStream, Thinking};
 use super::work::{guarded, stored};
-use super::{ConversationMessage, now};
 use troupe_router::RouterHandle;
 use troupe_router::responder::{PlannedCall, Request, Responder, Response, Step, Toolbox};
 use troupe_runtime::{Context, Deadline};
@@ -102,7 +103,7 @@ impl ConversationActor {
                         turns: &turns,
                         memo: memo.as_ref(),
                         tools: &tools,
-                        now: &jiff::Timestamp::now().to_zoned(ConversationState::time_zone(&turns)),
+                        now: &clock::precise().to_zoned(ConversationState::time_zone(&turns)),
                         may_call: *may_call,
                         has_looked,
                         has_model: tools.router.language_models().is_any(),
@@ -243,7 +244,12 @@ pub(super) async fn check(
                 && call.approval == Approval::Auto
                 && tools.is_asked_for_url(&tool, &route.arguments);
         }
-        received.add_call(&route.server, &route.tool, route.arguments.get("server"), now());
+        received.add_call(
+            &route.server,
+            &route.tool,
+            route.arguments.get("server"),
+            clock::now(),
+        );
         if call.approval == Approval::Auto && (call.after.is_some() || call.has_untyped_url) {
             call.approval = Approval::Ask;
         }

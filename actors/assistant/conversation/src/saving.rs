@@ -10,6 +10,7 @@ use troupe_protocol::conversation::ConversationSummary;
 use troupe_protocol::id::ConversationId;
 use troupe_protocol::server::ServerName;
 use troupe_protocol::time::Timestamp;
+use troupe_runtime::clock;
 use troupe_store::replicated::Versioned;
 use troupe_store::{StoreError, WriteError};
 use ulid::Ulid;
@@ -167,7 +168,7 @@ fn new_id() -> ConversationId {
 }
 
 fn new_record(principal: &Principal, passing: Option<EphemeralConversation>) -> ConversationRecord {
-    let now = Timestamp::from(jiff::Timestamp::now());
+    let now = clock::now();
     let summary = ConversationSummary {
         allowed_tools: Vec::new(),
         id: new_id(),

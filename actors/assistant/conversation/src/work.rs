@@ -10,6 +10,7 @@ use troupe_protocol::access::{Principal, ToolAnnotations};
 use troupe_protocol::conversation::{Scope, ToolCall};
 use troupe_protocol::error::{Code, Problem};
 use troupe_protocol::id::{ConversationId, TurnId};
+use troupe_runtime::clock;
 use troupe_store::WriteError;
 
 use super::actor::ConversationActor;
@@ -22,7 +23,7 @@ use super::shared::ConversationContext;
 use super::state::{CallResult, Glance};
 use super::storage::contents::{ContentName, Contents, PreparedContent};
 use super::thinking::ResultId;
-use super::{ConversationMessage, ConversationsHandle, now};
+use super::{ConversationMessage, ConversationsHandle};
 use troupe_router::responder::PlannedCall;
 use troupe_runtime::{Context, Deadline};
 use troupe_tool_calls::{CallExtras, CallFailure, long};
@@ -178,7 +179,7 @@ impl CallWork {
             None => self.call(self.extras.clone()).await.map(Called::Result),
         };
         let duration_ms = match (self.start, self.call.started_at) {
-            (Start::Rejoin, Some(at)) => now().unix_ms().abs_diff(at.unix_ms()),
+            (Start::Rejoin, Some(at)) => clock::now().unix_ms().abs_diff(at.unix_ms()),
             _ => began.elapsed().as_millis() as u64,
         };
         let (outcome, kept) = match called {

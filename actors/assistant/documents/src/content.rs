@@ -11,6 +11,7 @@ use troupe_reading::sql::UnsureRows;
 use troupe_reading::tables::remarks;
 use troupe_reading::{Kind, Part, ReadError};
 use troupe_runtime::Deadline;
+use troupe_runtime::blocking;
 use troupe_store::BlobId;
 
 use super::error::DocumentError;
@@ -87,7 +88,7 @@ impl DocumentsHandle {
         let (entry, text) = self.text_of(id, principal, deadline).await?;
         let bytes = self.shared.tools.files.get(&text, deadline).await?;
         let read = move || excerpt(&entry, &String::from_utf8_lossy(&bytes), start, length);
-        let read = tokio::task::spawn_blocking(read).await;
+        let read = blocking(read).await;
         read.unwrap_or(Err(DocumentError::Unreadable(ReadError::Stopped)))
     }
 

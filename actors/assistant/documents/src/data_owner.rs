@@ -3,13 +3,14 @@
 use troupe_policy::data_owner::{DataOwner, Step, failed};
 use troupe_policy::erasure::Erasure;
 use troupe_protocol::access::ErasedUser;
+use troupe_runtime::clock;
 
 use crate::DocumentsHandle;
 
 impl DataOwner for DocumentsHandle {
     fn sweep(&self) -> Step<'_> {
         Box::pin(async {
-            self.remove_expired(jiff::Timestamp::now().into()).await;
+            self.remove_expired(clock::now()).await;
             Ok(())
         })
     }

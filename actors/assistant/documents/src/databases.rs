@@ -9,6 +9,7 @@ use parking_lot::Mutex;
 use tokio::sync::Semaphore;
 use troupe_reading::sql::database::{Database, Layout};
 use troupe_reading::sql::query::QueryError;
+use troupe_runtime::blocking;
 use troupe_store::BlobId;
 
 /// Databases that are kept, and their size together. The latest one stays whatever its size.
@@ -73,7 +74,7 @@ impl Databases {
     ) -> Result<T, QueryError> {
         // The permit moves into the job, which goes on when its caller gives up.
         let permit = Arc::clone(&self.jobs).acquire_owned().await;
-        let done = tokio::task::spawn_blocking(move || (job(), permit).0).await;
+        let done = blocking(move || (job(), permit).0).await;
         done.unwrap_or_else(|panic| Err(QueryError::Invalid(panic.to_string())))
     }
 }

@@ -9,6 +9,7 @@ use troupe_protocol::document::{
     CollectionName, DocumentId, FOUND_PASSAGES_DEFAULT, FOUND_PASSAGES_MAX, FoundPassage, Passage,
     SIMILAR_PICTURES_MAX, SimilarPicture,
 };
+use troupe_runtime::blocking;
 
 use super::error::DocumentError;
 use super::handle::{DocumentsHandle, FETCH_WITHIN};
@@ -117,7 +118,7 @@ impl DocumentsHandle {
         let segments: Vec<Arc<Segment>> = searched.iter().map(|one| Arc::clone(&one.segment)).collect();
         let ranked = Arc::clone(&self.shared.passages).search(searched, question.clone(), candidates);
         let (mut ranked, asked) = (ranked.await, question.clone());
-        let promoted = tokio::task::spawn_blocking(move || {
+        let promoted = blocking(move || {
             let segments: Vec<&Segment> = segments.iter().map(|segment| &**segment).collect();
             let subjects = named::promote(&mut ranked, &segments, &asked);
             (ranked, subjects)

@@ -16,6 +16,7 @@ use troupe_protocol::access::Principal;
 use troupe_protocol::capacity::Capacity;
 use troupe_protocol::document::{Attachment, CollectionName, Document, DocumentId};
 use troupe_protocol::id::ActorPath;
+use troupe_runtime::blocking;
 use troupe_runtime::{ChildSpec, Deadline, Mailbox, System};
 use troupe_store::{BlobId, Store, StoreError, TypedTree};
 
@@ -421,7 +422,7 @@ impl DocumentsHandle {
         };
         let deadline = Deadline::within(FETCH_WITHIN);
         let bytes = self.shared.tools.files.get(&derived.segment, deadline).await?;
-        let read = tokio::task::spawn_blocking(move || Segment::from_bytes(&bytes)).await;
+        let read = blocking(move || Segment::from_bytes(&bytes)).await;
         Ok(read.ok().flatten().map(Arc::new))
     }
 

@@ -64,6 +64,9 @@ use serde_json::json;
 use troupe_protocol::cluster::{Address, EntityKind};
 use troupe_protocol::document::DocumentId;
 use troupe_protocol::time::Timestamp;
+use troupe_runtime::Tick;
+use troupe_runtime::blocking;
+use troupe_runtime::clock;
 
 pub use content::{CHECK_THE_PAGE, DocumentExcerpt, Length, Start};
 pub use error::DocumentError;
@@ -119,7 +122,7 @@ pub enum DocumentsMessage {
     /// Time to retry what failed.
     Again,
     /// Time to remove expired documents.
-    RemovePassed,
+    RemovePassed(Tick),
 }
 
 /// The result of a pass over the blobs.
@@ -304,7 +307,7 @@ async fn settle(
                         false => segment.without_vectors(),
                     })
                 };
-                match tokio::task::spawn_blocking(read).await {
+                match blocking(read).await {
                     Ok(Some(segment)) => settled.loaded.push((id, Arc::new(segment))),
                     _ => {
                         tracing::error!(%id, "cannot read the search index of a document; searches do not find this document")
@@ -394,7 +397,7 @@ impl Actor for Documents {
                 vector_upkeep::keep(server, Arc::clone(&self.shared)),
             );
         }
-        ctx.send_after(REMOVE_PASSED_EVERY, DocumentsMessage::RemovePassed);
+        ctx.every(REMOVE_PASSED_EVERY, DocumentsMessage::RemovePassed);
         self.read()?;
         let shared = Arc::clone(&self.shared);
         ctx.spawn("load reranker", async move { shared.load_reranker().await });
@@ -411,12 +414,11 @@ impl Actor for Documents {
             }
             DocumentsMessage::StandIn(documents) => self.stood_in = documents,
             DocumentsMessage::Again => self.settle(true, ctx),
-            DocumentsMessage::RemovePassed => {
+            DocumentsMessage::RemovePassed(_tick) => {
                 let shared = Arc::clone(&self.shared);
                 ctx.spawn("remove passed documents", async move {
-                    remove_passed(&shared, jiff::Timestamp::now().into()).await;
+                    remove_passed(&shared, clock::now()).await;
                 });
-                ctx.send_after(REMOVE_PASSED_EVERY, DocumentsMessage::RemovePassed);
                 self.settle(true, ctx);
             }
             DocumentsMessage::Settled(settled) => {

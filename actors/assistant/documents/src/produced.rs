@@ -7,6 +7,7 @@ use troupe_protocol::access::Principal;
 use troupe_protocol::document::{Attachment, CollectionName, DocumentId};
 use troupe_protocol::error::Problem;
 use troupe_protocol::id::ConversationId;
+use troupe_runtime::clock;
 use ulid::Ulid;
 
 use super::error::DocumentError;
@@ -47,7 +48,7 @@ impl ProducedFiles {
             // It can still be downloaded.
             Err(error) => (file.media_type, Stage::failed(Problem::from(&error))),
         };
-        let now = jiff::Timestamp::now();
+        let now = clock::precise();
         let record = DocumentRecord {
             id: DocumentId::from_ulid(Ulid::generate()),
             name: new.name,

@@ -19,6 +19,7 @@ use troupe_multimodal::vision::Picture;
 use troupe_protocol::access::{Principal, Role};
 use troupe_protocol::document::{Collection, CollectionName, CollectionPatch, Document, DocumentStatus};
 use troupe_protocol::error::{Code, Coded};
+use troupe_runtime::clock;
 use troupe_runtime::testkit::{self, PATIENCE, eventually};
 use troupe_runtime::{ActorPath, Root, System, SystemConfig};
 use troupe_store::Store;
@@ -349,7 +350,7 @@ async fn attachment_is_found_by_its_id_and_expires_after_a_day() {
     let found = bed.documents.search(&named, &ada).await.unwrap();
     assert_eq!(found.passages.len(), 1);
 
-    let in_hours = |hours| (jiff::Timestamp::now() + Duration::from_hours(hours)).into();
+    let in_hours = |hours| (clock::precise() + Duration::from_hours(hours)).into();
     remove_passed(&bed.documents.shared, in_hours(23)).await;
     assert_eq!(give(true).await, id, "it is still there");
     remove_passed(&bed.documents.shared, in_hours(25)).await;

@@ -9,6 +9,7 @@ use troupe_protocol::access::Principal;
 use troupe_protocol::document::{CollectionName, Document, DocumentId};
 use troupe_protocol::text::{is_direction_mark, shortened};
 use troupe_protocol::time::Timestamp;
+use troupe_runtime::clock;
 use troupe_runtime::{Deadline, boxed_future};
 use troupe_store::BlobId;
 use troupe_store::replicated::WRITE_WITHIN;
@@ -66,7 +67,7 @@ impl DocumentsHandle {
             }
             None => (None, None),
         };
-        let now = jiff::Timestamp::now();
+        let now = clock::precise();
         let mut record = DocumentRecord {
             id: DocumentId::from_ulid(Ulid::generate()),
             name,

@@ -11,6 +11,7 @@ use qdrant_client::QdrantError;
 use troupe_cluster::ActorLocation;
 use troupe_protocol::cluster::{Address, EntityKind};
 use troupe_runtime::Deadline;
+use troupe_runtime::blocking;
 use troupe_store::BlobId;
 
 use super::DocumentError;
@@ -108,7 +109,7 @@ async fn bring_in_line(
             .files
             .get(id, Deadline::within(FETCH_WITHIN))
             .await?;
-        let read = tokio::task::spawn_blocking(move || Segment::from_bytes(&bytes)).await;
+        let read = blocking(move || Segment::from_bytes(&bytes)).await;
         // A damaged segment is reported where it is loaded.
         let Ok(Some(segment)) = read else { continue };
         if !std::mem::replace(&mut is_prepared, true) {

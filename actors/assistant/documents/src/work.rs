@@ -8,6 +8,7 @@ use std::time::{Duration, Instant};
 use bytes::Bytes;
 use futures::future::BoxFuture;
 use troupe_protocol::error::Problem;
+use troupe_runtime::blocking;
 
 use super::error::DocumentError;
 use super::files::Files;
@@ -394,7 +395,7 @@ async fn cut(text: DocumentText, kind: Kind) -> Result<Cut, ProcessingError> {
             notes: Vec::new(),
         }
     };
-    let done = tokio::task::spawn_blocking(work).await;
+    let done = blocking(work).await;
     done.map_err(|panic| {
         tracing::error!(%panic, "cannot split a text into passages");
         ProcessingError::Document(ReadError::NotIndexed.into())

@@ -13,6 +13,7 @@ use futures::future::{BoxFuture, Shared as SharedFuture, WeakShared};
 use parking_lot::Mutex;
 use troupe_protocol::screen::ScreenContext;
 use troupe_protocol::time::Timestamp;
+use troupe_runtime::clock;
 
 use super::observation::Want;
 use super::source::Look;
@@ -121,7 +122,7 @@ fn begin(
 ) -> SharedFuture<Looking> {
     let looking = async move {
         let _turn = turn.lock().await;
-        let _ = progress.began.set(jiff::Timestamp::now().into()); // it begins once
+        let _ = progress.began.set(clock::now()); // it begins once
         shared.look(&look, &progress).await
     };
     looking.boxed().shared()

@@ -43,6 +43,7 @@ use troupe_protocol::error::{Code, Problem};
 use troupe_protocol::id::NodeId;
 use troupe_protocol::screen::ScreenContext;
 use troupe_protocol::time::Timestamp;
+use troupe_runtime::clock;
 use url::Url;
 
 pub use domains::Domains;
@@ -235,8 +236,7 @@ impl Actor for Connector {
             }
             GlazyrMessage::SweepDue => {
                 let shared = Arc::clone(&self.shared);
-                let oldest =
-                    jiff::Timestamp::now().as_millisecond() - shared.settings.sent_age_max.as_millis() as i64;
+                let oldest = clock::unix_ms() - shared.settings.sent_age_max.as_millis() as i64;
                 let forgotten = self.state.forget_before(Timestamp::from_unix_ms(oldest));
                 ctx.spawn_to_self("forget old screenshots", async move {
                     if let Err(error) = shared.sweep(&forgotten).await {
@@ -259,7 +259,7 @@ type Looked = Reply<Result<Box<ScreenContext>, GlazyrError>>;
 
 impl Connector {
     fn look(&mut self, look: Look, deadline: Deadline, mut reply: Looked, ctx: &Context<Self>) {
-        let now = jiff::Timestamp::now().into();
+        let now = clock::now();
         let identity = look.principal.identity();
         if let Some(context) = self.state.fresh(&identity, look.want, look.max_age, now)
             && self.shared.check_switch().is_ok()

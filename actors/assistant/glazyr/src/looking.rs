@@ -5,6 +5,7 @@ use std::time::Instant;
 
 use troupe_protocol::screen::ScreenContext;
 use troupe_protocol::time::Timestamp;
+use troupe_runtime::clock;
 use troupe_store::WriteError;
 
 use super::context::{self, Capture};
@@ -84,7 +85,7 @@ impl ConnectorContext {
         if let Some(url) = seen.url.as_deref().filter(|url| !look.domains.allow(url)) {
             return Err(LookFailure::Source(SourceError::refused(url)));
         }
-        let now: Timestamp = jiff::Timestamp::now().into();
+        let now: Timestamp = clock::now();
         let age_ms = now.unix_ms().saturating_sub(captured_at.unix_ms()).max(0) as u64;
         // Both times are rounded to milliseconds, so their difference may be one too large.
         let age_ms_max = look.max_age.saturating_add(began.elapsed()).as_millis() as u64 + 1;

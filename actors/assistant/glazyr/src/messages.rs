@@ -9,6 +9,7 @@ use troupe_protocol::access::Principal;
 use troupe_protocol::error::{Coded, Problem};
 use troupe_protocol::id::NodeId;
 use troupe_protocol::screen::{ScreenContext, ScreenFrame, ScreenSwitch};
+use troupe_runtime::clock;
 
 use super::looking::made;
 use super::observation::{Observation, Picture, Want};
@@ -176,7 +177,7 @@ impl GlazyrHandle {
                 error: SourceError::refused(url),
             });
         }
-        let (began, captured_at) = (Instant::now(), jiff::Timestamp::now().into());
+        let (began, captured_at) = (Instant::now(), clock::now());
         let picture = Picture::of(sent.bytes).ok_or(GlazyrError::NoPicture)?;
         let mut seen = Observation {
             url: sent.url,

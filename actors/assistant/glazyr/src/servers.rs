@@ -8,6 +8,7 @@ use futures::future::BoxFuture;
 use troupe_protocol::access::Principal;
 use troupe_protocol::error::Code;
 use troupe_protocol::time::Timestamp;
+use troupe_runtime::clock;
 
 use super::payload::{self, PayloadError};
 use super::source::{Look, Sighting, Source, SourceError};
@@ -99,7 +100,7 @@ impl Servers {
         {
             answer.seen.picture = self.ask(tool, look).await?.seen.picture;
         }
-        let now: Timestamp = jiff::Timestamp::now().into();
+        let now: Timestamp = clock::now();
         let captured_at = answer.at.filter(|at| *at < now).unwrap_or(now);
         Ok(Sighting::New {
             source: first.server.to_string(),

@@ -10,6 +10,7 @@ use troupe_protocol::access::Principal;
 use troupe_protocol::id::NodeId;
 use troupe_protocol::screen::{ScreenContext, ScreenSwitch};
 use troupe_protocol::time::Timestamp;
+use troupe_runtime::clock;
 use troupe_store::life_cycle::{Audit, LifeCycle, PersonalData, Restore};
 use troupe_store::{ReplicatedTree, Store, StoreError, WriteError};
 
@@ -121,7 +122,7 @@ impl SharedScreens {
     }
 
     fn is_fresh(&self, screen: &SharedScreen) -> bool {
-        let now: Timestamp = jiff::Timestamp::now().into();
+        let now: Timestamp = clock::now();
         let age_ms = now.unix_ms().saturating_sub(screen.context.captured_at.unix_ms());
         age_ms <= self.age_max.as_millis() as i64
     }

@@ -8,6 +8,7 @@ use serde_json::json;
 use tokio::sync::{Semaphore, watch};
 use troupe_protocol::access::Role;
 use troupe_protocol::screen::ScreenSwitch;
+use troupe_runtime::clock;
 
 use super::observation::{Observation, Part};
 use super::source::Sighting;
@@ -58,7 +59,7 @@ impl Source for Scripted {
             Ok(Sighting::New {
                 source: self.name.to_owned(),
                 seen: Box::new(seen),
-                captured_at: (jiff::Timestamp::now() - self.age).into(),
+                captured_at: (clock::precise() - self.age).into(),
             })
         })
     }
@@ -101,7 +102,7 @@ impl Source for Gated {
             Ok(Sighting::New {
                 source: "gated".to_owned(),
                 seen: Box::new(page("http://a.example", "Send")),
-                captured_at: jiff::Timestamp::now().into(),
+                captured_at: clock::now(),
             })
         })
     }

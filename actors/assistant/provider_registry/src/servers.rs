@@ -6,6 +6,7 @@ use futures::future::join_all;
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
 use tokio::time::{Instant, sleep};
+use troupe_outbound::http_client;
 use troupe_protocol::error::innermost;
 use troupe_protocol::language_model::{LanguageModelProvider, LocalModelServer, ModelApi};
 use troupe_providers::{ChatClient, Outage, Service};
@@ -367,11 +368,7 @@ pub async fn get<T: DeserializeOwned>(
 
 /// Sends a GET request and checks the status of the response. The timeout includes the body.
 async fn request(service: Service<'_>, url: Url, timeout: Duration) -> Result<reqwest::Response, GetError> {
-    let mut builder = reqwest::Client::builder();
-    if troupe_protocol::address::is_on_this_machine(&url) {
-        builder = builder.no_proxy();
-    }
-    let client = builder
+    let client = http_client::builder_for(&url)
         .no_gzip()
         .timeout(timeout)
         .redirect(reqwest::redirect::Policy::none())

@@ -49,6 +49,7 @@ use secrecy::{ExposeSecret, SecretString};
 use serde_json::{Map, Value};
 use sha2::{Digest, Sha256};
 use tokio::time::{Instant, sleep, timeout_at};
+use troupe_outbound::http_client;
 use troupe_protocol::address::is_on_this_machine;
 use troupe_protocol::language_model::{ModelApi, ModelUsage};
 use url::Url;
@@ -183,13 +184,7 @@ impl ChatClient {
     /// # Errors
     /// When the HTTP client cannot be made.
     pub fn new(settings: EndpointSettings) -> Result<Arc<Self>, EndpointError> {
-        // Installing twice is refused, which is fine: one is in place.
-        let _ = rustls::crypto::ring::default_provider().install_default();
-        let mut builder = reqwest::Client::builder();
-        if is_on_this_machine(&settings.base_url) {
-            builder = builder.no_proxy();
-        }
-        let client = builder
+        let client = http_client::builder_for(&settings.base_url)
             .no_gzip()
             .connect_timeout(CONNECT_WITHIN)
             .read_timeout(settings.timeout)

@@ -9,6 +9,7 @@ use image::metadata::Orientation;
 use image::{DynamicImage, ImageFormat, Rgba, RgbaImage, imageops};
 use serde::{Deserialize, Serialize};
 use troupe_multimodal::vision::decode::{Bounds, Decoded, decode_within};
+use troupe_runtime::blocking;
 
 /// Largest file that is sent as it is.
 const FILE_BYTES_MAX: usize = 1024 * 1024;
@@ -35,7 +36,7 @@ impl Picture {
     /// The file as it is, if providers accept it, and otherwise a smaller JPEG. Nothing if it is no readable picture: a provider
     /// would refuse each later request of the conversation.
     pub async fn of(file: impl AsRef<[u8]> + Send + 'static) -> Option<Self> {
-        let prepared = tokio::task::spawn_blocking(move || Self::prepared(file.as_ref()));
+        let prepared = blocking(move || Self::prepared(file.as_ref()));
         prepared.await.ok().flatten()
     }
 

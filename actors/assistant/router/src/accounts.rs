@@ -9,6 +9,7 @@ use std::time::Duration;
 use parking_lot::Mutex;
 use tokio::time::timeout_at;
 use troupe_protocol::access::Principal;
+use troupe_runtime::blocking;
 
 use super::index::dense::QuantizedVector;
 use super::index::{ToolIndex, Vectors};
@@ -138,7 +139,7 @@ impl PersonalIndex {
             let hashes = texts.iter().map(|text| ContentHash::of(text));
             vectors.extend(hashes.zip(embedded.iter().map(|vector| QuantizedVector::of(vector))));
         }
-        let built = tokio::task::spawn_blocking(move || {
+        let built = blocking(move || {
             for server in &servers {
                 if catalog.upsert(server.clone()).is_err() {
                     catalog.remove(&server.name); // the catalog is full

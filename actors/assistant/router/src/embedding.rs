@@ -9,6 +9,7 @@ use std::time::Duration;
 
 use futures::future::BoxFuture;
 use troupe_multimodal::embedding::{EmbedError, Embedder};
+use troupe_runtime::blocking;
 
 use super::index::dense::QuantizedVector;
 use super::index::{Catalog, Vectors};
@@ -38,7 +39,7 @@ impl<HandOver: FnMut(Embedded) -> BoxFuture<'static, ()>> Embedding<HandOver> {
         let share = self.kept.as_ref().map_or(WorkShare::WHOLE, |kept| (kept.share)());
         let (of_lookup, vectors_max) = (self.kept.clone(), catalog.vectors_max());
         // Thousands of records and texts: not on the threads that everything else runs on.
-        let looked_up = tokio::task::spawn_blocking(move || look_up(&catalog, &vectors, of_lookup.as_ref()));
+        let looked_up = blocking(move || look_up(&catalog, &vectors, of_lookup.as_ref()));
         let Ok(LookedUp {
             found,
             missing,

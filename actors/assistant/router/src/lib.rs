@@ -45,6 +45,7 @@ use tokio::sync::Semaphore;
 use troupe_protocol::id::ActorPath;
 use troupe_protocol::retry::Backoff;
 use troupe_protocol::server::ServerName;
+use troupe_runtime::blocking;
 
 pub use messages::{RouterHandle, RouterMessage, ToolLens, ToolPolicy, ToolPriorFn};
 pub use node_servers::NodeServers;
@@ -190,7 +191,7 @@ impl Router {
         let published = self.shared.index.load_full();
         // Thousands of tools take tens of milliseconds: not on the threads that everything else runs on.
         work(ctx, "build index", async move {
-            let built = tokio::task::spawn_blocking(move || {
+            let built = blocking(move || {
                 if words_changed {
                     catalog.build(&vectors)
                 } else {

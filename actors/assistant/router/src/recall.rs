@@ -9,6 +9,7 @@ use std::time::Duration;
 
 use troupe_protocol::server::ServerName;
 use troupe_runtime::Context;
+use troupe_runtime::blocking;
 use troupe_store::replicated::nudge;
 
 use super::index::Catalog;
@@ -36,7 +37,7 @@ impl Router {
         let mailbox = ctx.mailbox().clone();
         let servers = Arc::clone(&self.services.servers);
         ctx.spawn("forget what is gone", async move {
-            let all = tokio::task::spawn_blocking(move || kept.servers()).await;
+            let all = blocking(move || kept.servers()).await;
             let all = all.unwrap_or_default().into_iter();
             let gone: Vec<ToolChange> = all
                 .filter(|server| !servers.is_registered(server))
@@ -64,7 +65,7 @@ impl Router {
         let mut servers = std::mem::take(&mut self.to_recall);
         let catalog = self.state.begin_recall(&mut servers);
         work(ctx, "look up tools", async move {
-            let recalled = tokio::task::spawn_blocking(move || recalled(catalog, servers, &kept)).await;
+            let recalled = blocking(move || recalled(catalog, servers, &kept)).await;
             let recalled = recalled.ok().flatten();
             move || RouterMessage::Recalled(recalled.clone())
         });

@@ -13,6 +13,7 @@ use troupe_protocol::jsonrpc::edit;
 use troupe_protocol::mcp::names;
 use troupe_protocol::server::ServerName;
 use troupe_registry::VirtualServer;
+use troupe_runtime::clock;
 
 use super::Gateway;
 use super::refusal::Refusal;
@@ -43,7 +44,7 @@ impl Gateway {
             server: &server.name,
             defined_at_ms: server.updated_at.unix_ms(),
             identity: principal.identity(),
-            now_s: jiff::Timestamp::now().as_second().unsigned_abs(),
+            now_s: clock::unix_s().unsigned_abs(),
         }
     }
 

@@ -14,6 +14,7 @@ use troupe_protocol::access::{ToolAnnotation, ToolAnnotations};
 use troupe_protocol::jsonrpc::{RawReply, edit};
 use troupe_protocol::mcp::{ClientCapabilities, Era, method, names};
 use troupe_protocol::server::ServerName;
+use troupe_runtime::clock;
 
 use super::refusal::Refusal;
 use super::{ClientRequest, Gateway, call_tool};
@@ -154,7 +155,7 @@ impl ScriptHost for ClientHost {
     fn start(&self) -> ScriptStart {
         ScriptStart {
             seed: fastrand::u32(..),
-            unix_ms: jiff::Timestamp::now().as_millisecond(),
+            unix_ms: clock::unix_ms(),
         }
     }
 

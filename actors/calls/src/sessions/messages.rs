@@ -15,6 +15,7 @@ use troupe_cluster::ClusterHandle;
 use troupe_connections::upstream::CallerId;
 use troupe_policy::early;
 use troupe_protocol::error::{Code, Coded};
+use troupe_runtime::Tick;
 use troupe_runtime::{AskError, Deadline, Mailbox, Reply};
 use troupe_store::ReplicatedTree;
 
@@ -47,7 +48,7 @@ pub enum SessionMessage {
     /// Sessions may have come to this node.
     TakeOver,
     /// Sessions may have expired.
-    Sweep,
+    Sweep(Tick),
 }
 
 /// Why a session could not be opened or closed.

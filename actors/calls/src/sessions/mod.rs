@@ -29,6 +29,7 @@ use std::time::Duration;
 use serde_json::Value;
 use troupe_cluster::ClusterHandle;
 use troupe_protocol::id::ActorPath;
+use troupe_runtime::blocking;
 use troupe_runtime::{Actor, ActorError, ChildSpec, Context, Mailbox, Reply, System};
 use troupe_store::Store;
 use troupe_store::life_cycle::{Audit, LifeCycle, PersonalData, Restore};
@@ -92,7 +93,7 @@ impl Actor for SessionsActor {
     const KIND: &'static str = "sessions";
 
     async fn started(&mut self, ctx: &Context<Self>) -> Result<(), ActorError> {
-        ctx.send_after(self.sweep_interval, SessionMessage::Sweep);
+        ctx.every(self.sweep_interval, SessionMessage::Sweep);
         self.take_over(ctx);
         Ok(())
     }
@@ -146,7 +147,7 @@ impl Actor for SessionsActor {
             SessionMessage::Finish(work) => {
                 ctx.spawn("detached requests", work);
             }
-            SessionMessage::Sweep => {
+            SessionMessage::Sweep(_tick) => {
                 shared.table.write().expire(now_ms);
                 let evicted = self.handle.evicted_count();
                 let sessions = evicted - std::mem::replace(&mut self.evicted_logged, evicted);
@@ -160,7 +161,6 @@ impl Actor for SessionsActor {
                 if !ended.is_empty() {
                     ctx.spawn("forget ended sessions", async move { handle.forget(ended).await });
                 }
-                ctx.send_after(self.sweep_interval, SessionMessage::Sweep);
             }
         }
         Ok(())
@@ -186,7 +186,7 @@ impl SessionsActor {
         let handle = self.handle.clone();
         ctx.spawn("take over sessions", async move {
             let reader = handle.clone();
-            let unclaimed = tokio::task::spawn_blocking(move || reader.unclaimed()).await;
+            let unclaimed = blocking(move || reader.unclaimed()).await;
             let (reply, _) = Reply::channel();
             if let Ok(unclaimed) = unclaimed
                 && !unclaimed.is_empty()

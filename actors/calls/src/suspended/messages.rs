@@ -7,6 +7,7 @@ use serde_json::value::RawValue;
 use troupe_protocol::access::Principal;
 use troupe_protocol::id::NodeId;
 use troupe_protocol::server::ServerName;
+use troupe_runtime::Tick;
 use troupe_runtime::{AskError, Deadline, Mailbox, Reply};
 
 use super::call::ParkedCall;
@@ -38,7 +39,7 @@ pub(super) enum ParkingMessage {
     /// Return the call to its client, if the call is in this round.
     Take(Taker, Reply<Option<Box<ParkedCall>>>),
     /// Remove expired calls.
-    Sweep,
+    Sweep(Tick),
 }
 
 /// Why a call could not be suspended or resumed.
@@ -187,8 +188,4 @@ impl ParkingHandle {
 
 fn unavailable(error: &AskError) -> ParkingError {
     ParkingError::Unavailable(error.to_string())
-}
-
-pub(super) fn now_ms() -> i64 {
-    jiff::Timestamp::now().as_millisecond()
 }

@@ -25,6 +25,7 @@ use std::time::Duration;
 use serde_json::Value;
 use tokio::sync::oneshot;
 use troupe_protocol::id::{ActorPath, NodeId};
+use troupe_runtime::clock;
 
 use troupe_runtime::{Actor, ActorError, ChildSpec, Context, Mailbox, Reply, System};
 
@@ -75,12 +76,12 @@ impl Actor for ParkingActor {
     const KIND: &'static str = "parking";
 
     async fn started(&mut self, ctx: &Context<Self>) -> Result<(), ActorError> {
-        ctx.send_after(SWEEP_EVERY, ParkingMessage::Sweep);
+        ctx.every(SWEEP_EVERY, ParkingMessage::Sweep);
         Ok(())
     }
 
     async fn handle(&mut self, message: ParkingMessage, ctx: &Context<Self>) -> Result<(), ActorError> {
-        let now_ms = messages::now_ms();
+        let now_ms = clock::unix_ms();
         match message {
             ParkingMessage::Park(request, reply) => {
                 let messages::Park {
@@ -101,9 +102,8 @@ impl Actor for ParkingActor {
                 }
                 None => reply.send(None),
             },
-            ParkingMessage::Sweep => {
+            ParkingMessage::Sweep(_tick) => {
                 self.expired += self.lot.expire(now_ms);
-                ctx.send_after(SWEEP_EVERY, ParkingMessage::Sweep);
             }
         }
         Ok(())

@@ -26,6 +26,7 @@ use serde_json::json;
 use tokio::time::Instant;
 use troupe_protocol::cluster::MemberState;
 use troupe_protocol::id::{ActorPath, NodeId};
+use troupe_runtime::Ticker;
 use troupe_runtime::{Actor, ActorError, ChildSpec, Context, Deadline, Mailbox, NoMessage, System};
 
 use crate::context::{ClusterContext, Cut};
@@ -69,11 +70,12 @@ impl Actor for Connectivity {
     async fn started(&mut self, ctx: &Context<Self>) -> Result<(), ActorError> {
         let (cluster, mut patience) = (self.cluster.clone(), Patience::new(self.patience));
         ctx.spawn_untraced("watch the links", async move {
+            let mut ticker = Ticker::new(LOOK_EVERY);
             loop {
                 let finding = look(&cluster).await;
                 let cut = patience.confirm(finding, Instant::now());
                 *cluster.shared.cut.write() = cut;
-                tokio::time::sleep(LOOK_EVERY).await;
+                ticker.tick().await;
             }
         });
         Ok(())

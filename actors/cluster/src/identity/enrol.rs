@@ -18,6 +18,7 @@ use troupe_protocol::cluster::frame::ClusterTiming;
 use troupe_protocol::cluster::{Generation, Member, NodeName, is_local_only};
 use troupe_protocol::error::Code;
 use troupe_protocol::id::NodeId;
+use troupe_runtime::clock;
 use zeroize::{Zeroize, Zeroizing};
 
 use super::authority::{self, Authority, NodeCertificate};
@@ -157,7 +158,7 @@ pub(super) async fn apply(
     join: &JoinString,
     key_pem: &str,
 ) -> Result<Accepted, EnrolError> {
-    join.check_time(jiff::Timestamp::now())?;
+    join.check_time(clock::precise())?;
     let mut failures = Vec::new();
     for address in join.addresses() {
         match tokio::time::timeout(ENROL_WITHIN, apply_at(address, applicant, join, key_pem)).await {
@@ -306,7 +307,7 @@ async fn decide(
     let failed = |error: IdentityError| refuse(&format!("cannot sign the certificate request ({error})"));
     let certificate = identity
         .authority()
-        .sign_request(node, &request, jiff::Timestamp::now())
+        .sign_request(node, &request, clock::precise())
         .map_err(failed)?;
     let key = authority::key_fingerprint(&certificate).map_err(failed)?;
     let grant = desk

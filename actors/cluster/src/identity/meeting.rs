@@ -18,6 +18,7 @@ use tokio_rustls::{TlsConnector, TlsStream};
 use troupe_protocol::cluster::NodeName;
 use troupe_protocol::error::Code;
 use troupe_protocol::id::NodeId;
+use troupe_runtime::clock;
 use zeroize::Zeroize;
 
 use super::IdentityError;
@@ -264,7 +265,7 @@ pub async fn answer_meeting_as_member(
 /// When the certificate cannot be created.
 pub fn new_node_configuration(node: NodeId) -> Result<Arc<ServerConfig>, IdentityError> {
     let authority = Authority::create()?;
-    let certificate = authority.issue(node, &authority::new_key()?, jiff::Timestamp::now())?;
+    let certificate = authority.issue(node, &authority::new_key()?, clock::precise())?;
     tls::open_server(authority.certificate(), &certificate, Protocol::Meet)
 }
 

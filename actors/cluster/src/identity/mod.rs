@@ -40,6 +40,7 @@ use rustls::pki_types::CertificateDer;
 use rustls::{ClientConfig, ServerConfig};
 use serde::{Deserialize, Serialize};
 use troupe_protocol::id::NodeId;
+use troupe_runtime::clock;
 use zeroize::Zeroizing;
 
 use troupe_store::files;
@@ -205,7 +206,7 @@ impl ClusterIdentity {
         cluster_key: ClusterKey,
         key: &KeyPair,
     ) -> Result<Arc<Self>, IdentityError> {
-        let certificate = authority.issue(node, key, jiff::Timestamp::now())?;
+        let certificate = authority.issue(node, key, clock::precise())?;
         let file = identity_file(data);
         write(data, &file, node, &authority, &cluster_key, &certificate)?;
         Self::new(node, file, authority, cluster_key, certificate)

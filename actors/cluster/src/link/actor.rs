@@ -10,6 +10,8 @@ use serde_json::json;
 use tokio::time::Instant;
 use troupe_protocol::cluster::frame::Hello;
 use troupe_protocol::id::NodeId;
+use troupe_runtime::Tick;
+use troupe_runtime::clock;
 
 use super::connection::Connection;
 use super::error::ServiceError;
@@ -54,7 +56,7 @@ pub(super) enum LinksMessage {
     /// The dispatcher has ended.
     DispatcherEnded,
     /// Time has passed.
-    Tick,
+    Tick(Tick),
 }
 
 /// The actor.
@@ -246,12 +248,11 @@ impl Links {
             }
         }
         self.shared.sweep();
-        match self.shared.identity.renew_if_due(jiff::Timestamp::now()) {
+        match self.shared.identity.renew_if_due(clock::precise()) {
             Ok(true) => tracing::info!("this node's certificate was renewed"),
             Ok(false) => {}
             Err(error) => tracing::error!(%error, "cannot renew this node's certificate"),
         }
-        ctx.send_after(TICK, LinksMessage::Tick);
     }
 }
 
@@ -278,7 +279,7 @@ impl Actor for Links {
         let known = self.shared.board.lock().clone().into_iter();
         let known = known.filter_map(|(id, standing)| standing.address.map(|address| Peer { id, address }));
         self.connect_to(known.collect(), ctx);
-        ctx.send_after(TICK, LinksMessage::Tick);
+        ctx.every(TICK, LinksMessage::Tick);
         Ok(())
     }
 
@@ -312,7 +313,7 @@ impl Actor for Links {
                     "the receiver of messages from other nodes has stopped",
                 ));
             }
-            LinksMessage::Tick => self.tick(ctx),
+            LinksMessage::Tick(_tick) => self.tick(ctx),
         }
         Ok(())
     }

@@ -1,5 +1,6 @@
 //! Why an ask, a tell or a link failed.
 
+use tokio::task::JoinError;
 use troupe_protocol::error::{Code, Coded};
 use troupe_protocol::id::NodeId;
 use troupe_protocol::wire::MESSAGE_BYTES_MAX;
@@ -50,6 +51,12 @@ impl Coded for LinkError {
 pub struct ServiceError {
     pub code: Code,
     pub detail: String,
+}
+
+impl From<JoinError> for ServiceError {
+    fn from(_: JoinError) -> Self {
+        Self::stopping()
+    }
 }
 
 impl ServiceError {

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 use troupe_protocol::cluster::frame::{BatchHead, Frame, FrameError};
 use troupe_protocol::error::Code;
+use troupe_runtime::clock;
 
 use super::assembly::AssemblyError;
 use super::connection::Connection;
@@ -121,10 +122,10 @@ impl Connection {
             Frame::Credit { number, bytes } => self.serving.lock().credit(number, bytes),
             Frame::Ping { sent_us } => self.send_control(&Frame::Pong {
                 sent_us,
-                clock_us: jiff::Timestamp::now().as_microsecond(),
+                clock_us: clock::precise().as_microsecond(),
             }),
             Frame::Pong { sent_us, clock_us } => {
-                let own_clock_us = jiff::Timestamp::now().as_microsecond();
+                let own_clock_us = clock::precise().as_microsecond();
                 self.pulse().heard(sent_us, clock_us, own_clock_us);
             }
             Frame::Begin { .. } | Frame::More { .. } => return Err(Broken::Nested),

@@ -5,6 +5,7 @@ use std::sync::atomic::{AtomicI64, AtomicU64, Ordering};
 use std::time::Duration;
 
 use tokio::time::Instant;
+use troupe_runtime::Ticker;
 
 use super::connection::Connection;
 use super::settings::{BULK_BYTES_PER_US, BULK_FLIGHT_BYTES_MIN, LinkSettings};
@@ -160,8 +161,7 @@ async fn keep_vigil(connection: &Connection, look_every: Duration, stall_looks: 
         silent_looks: 0,
         stall_looks,
     };
-    let mut ticks = tokio::time::interval(look_every);
-    ticks.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
+    let mut ticks = Ticker::immediate(look_every);
     ticks.tick().await;
     let mut last_look = Instant::now();
     loop {
@@ -186,8 +186,7 @@ async fn keep_vigil(connection: &Connection, look_every: Duration, stall_looks: 
 
 /// Measures the round trip and the peer's clock every now and then, however busy or idle the link is, until it ends.
 pub(super) async fn measure(connection: &Connection) {
-    let mut ticks = tokio::time::interval(MEASURE_EVERY);
-    ticks.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
+    let mut ticks = Ticker::immediate(MEASURE_EVERY);
     loop {
         tokio::select! {
             () = connection.ended().cancelled() => return,

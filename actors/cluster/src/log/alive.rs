@@ -20,6 +20,7 @@ use tokio::sync::Notify;
 use tokio::time::Instant;
 use troupe_protocol::id::NodeId;
 use troupe_protocol::wire as encoding;
+use troupe_runtime::Ticker;
 
 use super::command::Term;
 use super::core::Core;
@@ -88,8 +89,7 @@ async fn watch_openraft(core: &Core) {
 async fn ask_voters(core: &Core) {
     let mut asked = BTreeSet::new();
     let mut questions = FuturesUnordered::new();
-    let mut look = tokio::time::interval(core.settings.heartbeat() / 2);
-    look.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
+    let mut look = Ticker::immediate(core.settings.heartbeat() / 2);
     let mut urgent_at = Instant::now();
     loop {
         let answered_since = tokio::select! {

@@ -22,6 +22,7 @@ use troupe_protocol::id::NodeId;
 use troupe_protocol::time::Timestamp;
 use troupe_protocol::wire;
 use troupe_runtime::Deadline;
+use troupe_runtime::blocking;
 use troupe_store::replicated::{
     RECORD_BATCH_BYTES_MAX, RECORD_BATCH_CHANGES_MAX, RecordChange, RecordGuard, ReplicatedSnapshot,
     records_of_chunk,
@@ -93,7 +94,7 @@ pub(super) async fn backup<W: Write + Send + 'static>(
         version: env!("CARGO_PKG_VERSION").to_owned(),
     };
     let encoded = serde_json::to_vec(&header).map_err(|error| unusable(&error))?;
-    let written = tokio::task::spawn_blocking(move || write_image(out, &encoded, state));
+    let written = blocking(move || write_image(out, &encoded, state));
     written.await.map_err(|error| unusable(&error))??;
     Ok(header)
 }
@@ -219,7 +220,7 @@ async fn restore(
     forward::linearize(core, deadline).await?;
     let state = core.store.replicated_state();
     let (batches, mut ready) = mpsc::channel(BATCHES_READY_MAX);
-    let found_out = tokio::task::spawn_blocking(move || {
+    let found_out = blocking(move || {
         inspect_backup(&mut backup)?; // nothing is written unless all of it is right
         let wanted = ImageReader::begin(BufReader::new(backup)).map_err(|error| unusable(&error))?;
         let is_meant = |change: &Result<RecordChange, LogError>| {

@@ -6,6 +6,7 @@
 use std::time::Duration;
 
 use troupe_runtime::Deadline;
+use troupe_runtime::blocking;
 use troupe_store::StoreError;
 
 use super::core::Core;
@@ -110,7 +111,7 @@ fn has_laggards(core: &Core, metrics: &Metrics, entries: u64) -> bool {
 /// See [`LogHandle::state_bytes`](super::LogHandle::state_bytes).
 pub(super) async fn state_bytes(core: &Core) -> Result<u64, LogError> {
     let machine = core.machine.clone();
-    let counted = tokio::task::spawn_blocking(move || -> Result<u64, StoreError> {
+    let counted = blocking(move || -> Result<u64, StoreError> {
         let (mut state, mut bytes) = (machine.behold().1?, 0);
         while let Some(chunk) = state.next_chunk()? {
             bytes += chunk.len() as u64;

@@ -12,6 +12,7 @@ use tokio::sync::watch;
 use tokio::time::Instant;
 use troupe_protocol::cluster::{LogStatus, Membership};
 use troupe_protocol::id::NodeId;
+use troupe_runtime::blocking;
 use troupe_store::Store;
 
 use super::alive::Alive;
@@ -89,7 +90,7 @@ impl Core {
             reason: error.to_string(),
         };
         let opening = store.clone();
-        let opened = tokio::task::spawn_blocking(move || {
+        let opened = blocking(move || {
             let entries = LogEntries::open(&opening)?;
             Machine::open(&opening).map(|(machine, views)| (entries, machine, views))
         });

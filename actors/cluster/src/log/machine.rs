@@ -17,6 +17,7 @@ use tokio::sync::watch;
 use troupe_protocol::cluster::{ClusterFormat, Membership, NodeLabels, Placement};
 use troupe_protocol::id::NodeId;
 use troupe_protocol::wire;
+use troupe_runtime::blocking;
 use troupe_store::life_cycle::{Audit, LifeCycle, PersonalData, Restore};
 use troupe_store::replicated::{LogIndex, ReplicatedSnapshot};
 use troupe_store::{RecordBatch, ReplicatedState, ReplicatedTree, Store, StoreError};
@@ -260,7 +261,7 @@ impl Machine {
     /// The state as it is now, in a file that is no snapshot of this node's own: the caller discards it.
     pub(super) async fn copy(&self) -> Result<(SnapshotMeta, SnapshotFile), MachineError> {
         let machine = self.clone();
-        let copied = tokio::task::spawn_blocking(move || {
+        let copied = blocking(move || {
             let (meta, state) = machine.behold();
             let file = machine.snapshots.copy(&meta, state?)?;
             Ok((meta, file))
@@ -277,7 +278,7 @@ impl Machine {
         };
         self.inner.lock().user += 1;
         let snapshots = self.snapshots.clone();
-        let received = tokio::task::spawn_blocking(move || snapshots.to_install()).await?;
+        let received = blocking(move || snapshots.to_install()).await?;
         if let Some((meta, file)) = received.filter(|(meta, _)| meta.last_log_id == Some(last)) {
             self.snapshots.forget_current();
             self.install(&meta, file).await?;
@@ -315,7 +316,7 @@ impl Machine {
     /// To be done before openraft looks at the state.
     pub(super) async fn finish_installing(&self, entries: &LogEntries) -> Result<(), MachineError> {
         let snapshots = self.snapshots.clone();
-        let Some((meta, file)) = tokio::task::spawn_blocking(move || snapshots.to_install()).await? else {
+        let Some((meta, file)) = blocking(move || snapshots.to_install()).await? else {
             return Ok(());
         };
         let applied = self.inner.lock().applied;
@@ -331,7 +332,7 @@ impl Machine {
     async fn install(&self, meta: &SnapshotMeta, mut file: SnapshotFile) -> Result<(), MachineError> {
         let position = wire::encode(&meta.last_log_id)?;
         let state = self.state.clone();
-        let read = tokio::task::spawn_blocking(move || {
+        let read = blocking(move || {
             let mut installation = state.install()?;
             let mut reader = file.chunks()?;
             file.state_bytes = 0;
@@ -346,7 +347,7 @@ impl Machine {
         installation.finish(index, position).await?;
         let machine = self.clone();
         let meta = meta.clone();
-        let adopted = tokio::task::spawn_blocking(move || {
+        let adopted = blocking(move || {
             machine.inner.lock().load()?;
             machine.shared.lock().installed = meta.last_log_id;
             if let Err(error) = machine.snapshots.adopt(meta, file) {

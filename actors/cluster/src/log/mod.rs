@@ -61,6 +61,7 @@ mod words;
 use std::time::Duration;
 
 use serde_json::json;
+use troupe_runtime::Tick;
 
 pub use backup::{BackupHeader, Restored, Spared, inspect_backup};
 pub use command::{Command, MemberCommand, MemberRefusal, Term, Written};
@@ -95,7 +96,7 @@ const MAILBOX_MESSAGES_MAX: u32 = 16;
 
 /// The message that the log's actor sends to itself.
 #[derive(Debug)]
-pub struct Check;
+pub struct Check(Tick);
 
 impl Message for Check {
     fn name(&self) -> &'static str {
@@ -122,16 +123,15 @@ impl Actor for LogActor {
     async fn started(&mut self, ctx: &Context<Self>) -> Result<(), ActorError> {
         let log = self.log.clone();
         ctx.spawn("log", async move { log.run().await });
-        ctx.send_after(CHECK_EVERY, Check);
+        ctx.every(CHECK_EVERY, Check);
         Ok(())
     }
 
-    async fn handle(&mut self, Check: Check, ctx: &Context<Self>) -> Result<(), ActorError> {
+    async fn handle(&mut self, Check(_tick): Check, ctx: &Context<Self>) -> Result<(), ActorError> {
         if let Err(error) = self.log.check() {
             tracing::error!(%error, "the log has stopped");
             return Ok(()); // final: no further checks
         }
-        ctx.send_after(CHECK_EVERY, Check);
         Ok(())
     }
 

@@ -21,6 +21,7 @@ use serde::de::DeserializeOwned;
 use tokio::time::Instant;
 use troupe_protocol::id::NodeId;
 use troupe_protocol::wire;
+use troupe_runtime::blocking;
 
 use super::command::Term;
 use super::quorum::QuorumClock;
@@ -221,7 +222,7 @@ impl Connection {
         let mut offset = 0;
         loop {
             let part = file.clone();
-            let read = tokio::task::spawn_blocking(move || part.read_at(offset, SNAPSHOT_PART_BYTES));
+            let read = blocking(move || part.read_at(offset, SNAPSHOT_PART_BYTES));
             let bytes = read.await.map_err(std::io::Error::other).and_then(|read| read);
             let bytes = bytes.map_err(|error| TransportError::NotSent(error.to_string()))?;
             if bytes.is_empty() {

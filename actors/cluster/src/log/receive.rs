@@ -6,6 +6,7 @@ use openraft::raft::SnapshotResponse;
 use tokio::sync::{Mutex, OwnedMutexGuard};
 use troupe_protocol::id::NodeId;
 use troupe_protocol::wire as encoding;
+use troupe_runtime::blocking;
 
 use super::core::Core;
 use super::error::LogError;
@@ -62,7 +63,7 @@ impl Receiver {
                 return Ok(restart(IS_INSTALLING));
             }
             let snapshots = core.machine.snapshots().clone();
-            let begun = tokio::task::spawn_blocking(move || snapshots.begin()).await;
+            let begun = blocking(move || snapshots.begin()).await;
             let file = begun
                 .map_err(|error| core.fatal(error))?
                 .map_err(|error| core.fatal(error))?;
@@ -81,7 +82,7 @@ impl Receiver {
         };
         expected.bytes += part.bytes.len() as u64;
         let file = expected.file.clone();
-        let written = tokio::task::spawn_blocking(move || file.append(&part.bytes)).await;
+        let written = blocking(move || file.append(&part.bytes)).await;
         let written = written.map_err(std::io::Error::other).and_then(|written| written);
         if let Err(error) = written {
             *receiving = None;
@@ -147,7 +148,7 @@ impl Installation {
         };
         let (file, expected) = (self.received.file.clone(), meta.clone());
         let snapshots = self.snapshots.clone();
-        let kept = tokio::task::spawn_blocking(move || {
+        let kept = blocking(move || {
             check(&file, &expected)?;
             let kept = snapshots.keep_to_install(&file);
             kept.map_err(|error| error.to_string())

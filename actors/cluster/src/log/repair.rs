@@ -23,6 +23,7 @@ use tokio::time::Instant;
 use troupe_protocol::cluster::ClusterWarning;
 use troupe_protocol::id::NodeId;
 use troupe_protocol::wire as encoding;
+use troupe_runtime::Ticker;
 
 use super::command::Term;
 use super::core::Core;
@@ -208,8 +209,9 @@ fn other_leader(core: &Core) -> Option<NodeId> {
 
 async fn compare(core: &Core) {
     let mut compared = None;
+    let mut ticker = Ticker::new(COMPARE_EVERY);
     loop {
-        tokio::time::sleep(COMPARE_EVERY).await;
+        ticker.tick().await;
         let digest = core.machine.digest();
         let is_due = digest != compared && !core.repair.is_under_way();
         let (Some(own), Some(leader)) = (digest.filter(|_| is_due), other_leader(core)) else {

@@ -14,6 +14,7 @@ use tokio::task::JoinSet;
 use tokio::time::Instant;
 use troupe_protocol::cluster::{Address, EntityKind, Member, MemberState, NodeLabels, Role};
 use troupe_protocol::id::{ActorPath, NodeId};
+use troupe_runtime::blocking;
 
 use host::{Account, Host, StoppedNode};
 
@@ -65,7 +66,7 @@ async fn open_store(folder: PathBuf) -> Store {
     let began = Instant::now();
     loop {
         let folder = folder.clone();
-        let opened = tokio::task::spawn_blocking(move || Store::open(&folder));
+        let opened = blocking(move || Store::open(&folder));
         match opened.await.unwrap() {
             Err(StoreError::InUse { .. }) if began.elapsed() < PATIENCE => {
                 tokio::time::sleep(Duration::from_millis(20)).await;

@@ -9,11 +9,13 @@ use arc_swap::ArcSwap;
 use futures::FutureExt;
 use serde_json::json;
 use troupe_protocol::time::Timestamp;
+use troupe_runtime::clock;
+use troupe_runtime::try_blocking;
 
+use super::Backups;
 use super::error::BackupError;
 use super::restore::{RestoreRequest, RestoreSummary};
 use super::schedule::{ScheduleSettings, Shelf};
-use super::{Backups, in_background};
 use troupe_runtime::{Actor, ActorError, ActorPath, ChildSpec, Context, Deadline, Mailbox, Reply, System};
 
 const MAILBOX_MESSAGES_MAX: u32 = 16;
@@ -114,8 +116,8 @@ fn wait_for_next(shelf: &Shelf, last: &Arc<ArcSwap<LastBackup>>, ctx: &Context<B
     let (shelf, last) = (shelf.clone(), Arc::clone(last));
     ctx.spawn_to_self("wait for the next backup", async move {
         // The folder may be on a network drive that hangs.
-        let due_in = in_background(move || {
-            let now = jiff::Timestamp::now();
+        let due_in = try_blocking(move || {
+            let now = clock::precise();
             if last.load().written_at.is_none() {
                 last.store(Arc::new(LastBackup {
                     written_at: shelf.latest(now).map(Timestamp::from),
@@ -151,7 +153,7 @@ impl Actor for BackupsActor {
             (BackupsMessage::Due, Some(shelf)) => {
                 let (shelf, backups) = (shelf.clone(), self.backups.clone());
                 ctx.spawn_to_self("write a scheduled backup", async move {
-                    let writing = AssertUnwindSafe(shelf.write(&backups, jiff::Timestamp::now()));
+                    let writing = AssertUnwindSafe(shelf.write(&backups, clock::precise()));
                     // Without this message, no further backup would follow.
                     let written = writing.catch_unwind().await;
                     BackupsMessage::Written(written.unwrap_or(Err(BackupError::Internal)))
@@ -160,7 +162,7 @@ impl Actor for BackupsActor {
             (BackupsMessage::Written(Ok(file)), Some(shelf)) => {
                 tracing::info!(file = %file.display(), "scheduled backup written and verified");
                 self.last.store(Arc::new(LastBackup {
-                    written_at: Some(jiff::Timestamp::now().into()),
+                    written_at: Some(clock::now()),
                     file: Some(file),
                     failure: None,
                 }));

@@ -2,6 +2,7 @@
 
 use std::io;
 
+use tokio::task::JoinError;
 use troupe_cluster::ServiceError;
 use troupe_cluster::log::{ImageError, LogError};
 use troupe_documents::DocumentError;
@@ -88,6 +89,12 @@ pub enum BackupError {
     Homes(#[from] PlacementError),
     #[error("the backup is restored, but the audit log has no entry of it ({0}); run `troupe restore` again")]
     Unaudited(WriteError),
+}
+
+impl From<JoinError> for BackupError {
+    fn from(_: JoinError) -> Self {
+        Self::Internal
+    }
 }
 
 impl From<ImageError> for BackupError {

@@ -67,11 +67,3 @@ pub struct Backups {
     /// Erases again whom a restore has brought back.
     pub removals: Arc<Removals>,
 }
-
-/// Runs blocking work outside the async threads.
-async fn in_background<T: Send + 'static>(
-    work: impl FnOnce() -> Result<T, BackupError> + Send + 'static,
-) -> Result<T, BackupError> {
-    let done = tokio::task::spawn_blocking(work).await;
-    done.unwrap_or(Err(BackupError::Internal))
-}

@@ -16,18 +16,19 @@ use troupe_protocol::api::KeptWithdrawals;
 use troupe_protocol::cluster::{ClusterFormat, NodeName};
 use troupe_protocol::time::Timestamp;
 use troupe_runtime::Deadline;
+use troupe_runtime::try_blocking;
 use troupe_secrets::vault::backup::{SecretsRestore, remove_secrets};
 use troupe_secrets::vault::{self, BackupKey};
 use troupe_store::life_cycle::Restore;
 use troupe_store::replicated::{RecordChange, RecordGuard};
 use troupe_store::{BlobId, BlobWriter, Blobs, Store, files};
 
+use crate::Backups;
 use crate::contents::{Examined, examine_with};
 use crate::encryption::{Opened, open};
 use crate::error::BackupError;
 use crate::file::{BackupReader, Header, Part};
 use crate::rewriting::RecordSource;
-use crate::{Backups, in_background};
 
 /// Longest search for files that are in no backup, on other nodes.
 const SEARCH_WITHIN: Duration = Duration::from_secs(120);
@@ -100,7 +101,7 @@ impl Backups {
         // The backup may be what gives this node the current key.
         keys.extend(self.vault.backup_key().ok());
         keys.extend(request.own_keys);
-        let examined = in_background(move || {
+        let examined = try_blocking(move || {
             let mut backup = open(file, &keys)?;
             let kept = trees_that(&store, Restore::Keep);
             let examined = examine_with(&mut backup, |header, change| check(&store, &kept, header, change))?;
@@ -195,7 +196,7 @@ impl Backups {
             .restore_filter(&source.origin, source.audit_head.clone(), by, undoes_withdrawals)
             .await?;
         let folder = self.store.folder().to_owned();
-        let rewritten = in_background(move || {
+        let rewritten = try_blocking(move || {
             let written = source.write_image(files::nameless(&folder)?, &mut filter)?;
             Ok((written, source, filter))
         });
@@ -232,7 +233,7 @@ impl Backups {
 
     async fn audited_records(&self) -> Result<AuditedRecords, BackupError> {
         let store = self.store.clone();
-        in_background(move || Ok(AuditedRecords::read(&store)?)).await
+        try_blocking(move || Ok(AuditedRecords::read(&store)?)).await
     }
 
     /// A node of an earlier release could not read the records.
@@ -271,7 +272,7 @@ impl Backups {
         if examined.census.vault.is_none() {
             return Ok((examined, SecretsRestore::LeftOut));
         }
-        let opened = in_background(move || {
+        let opened = try_blocking(move || {
             let wrapped = examined.header.vault_key.as_ref();
             let key = match &examined.census.vault {
                 Some(vault) => vault.open(wrapped, &keys)?,
@@ -316,7 +317,7 @@ impl Backups {
         }
         let (written, to_copy) = mpsc::channel(FILES_AT_ONCE);
         let (blobs, wanted) = (self.store.blobs().clone(), examined.files.clone());
-        let writing = in_background(move || write_files(backup, &blobs, &wanted, &written));
+        let writing = try_blocking(move || write_files(backup, &blobs, &wanted, &written));
         let of_documents = examined.census.files_needed();
         let copying = ReceiverStream::new(to_copy)
             .filter(|id| std::future::ready(of_documents.contains(id)))

@@ -6,14 +6,15 @@ use std::{fs, io};
 
 use jiff::Timestamp;
 use secrecy::SecretString;
+use troupe_runtime::try_blocking;
 use troupe_secrets::vault::BackupKey;
 use troupe_store::files;
 
+use crate::Backups;
 use crate::contents::examine;
 use crate::encryption::open;
 use crate::error::BackupError;
 use crate::write::BackupOptions;
-use crate::{Backups, in_background};
 
 const FILE_PREFIX: &str = "troupe-";
 const FILE_SUFFIX: &str = ".backup";
@@ -68,7 +69,7 @@ impl Shelf {
     /// Writes a backup under a temporary name, verifies it, gives it its name, and removes the oldest ones.
     pub(super) async fn write(&self, backups: &Backups, now: Timestamp) -> Result<PathBuf, BackupError> {
         let folder = self.settings.folder.clone();
-        let exists = in_background(move || match folder.is_dir() {
+        let exists = try_blocking(move || match folder.is_dir() {
             true => Ok(()),
             false => {
                 let reason = format!(
@@ -86,7 +87,7 @@ impl Shelf {
         });
         let prepared = prepared.await?;
         let shelf = self.clone();
-        in_background(move || {
+        try_blocking(move || {
             let path = shelf.path_at(now);
             let unfinished = shelf.unfinished();
             let written = (|| {

@@ -10,15 +10,17 @@ use secrecy::SecretString;
 use troupe_cluster::log::{BackupHeader, ImageReader};
 use troupe_placement::SavedHomes;
 use troupe_runtime::Deadline;
+use troupe_runtime::clock;
+use troupe_runtime::try_blocking;
 use troupe_secrets::vault::backup::BackupEncryption;
 use troupe_store::replicated::records_of_chunk;
 use troupe_store::{BlobId, files};
 
+use crate::Backups;
 use crate::contents::Census;
 use crate::encryption::encrypt;
 use crate::error::BackupError;
 use crate::file::{BackupWriter, Contents, Header};
-use crate::{Backups, in_background};
 
 /// Longest wait for what was acknowledged at other nodes; without a majority, the backup has what this node has.
 const LINEARIZE_WITHIN: Duration = Duration::from_secs(2);
@@ -54,13 +56,13 @@ impl Backups {
                 of this node; other nodes may have newer data");
         }
         let folder = self.store.folder().to_owned();
-        let records = in_background(move || Ok(files::nameless(&folder)?)).await?;
+        let records = try_blocking(move || Ok(files::nameless(&folder)?)).await?;
         let copy = records.try_clone()?;
-        let now = jiff::Timestamp::now().into();
+        let now = clock::now();
         let origin = self.log.backup(copy, self.authority.clone(), now).await?;
-        let (records, mut census) = in_background(move || count(records)).await?;
+        let (records, mut census) = try_blocking(move || count(records)).await?;
         let (vault, passphrase) = (self.vault.clone(), options.passphrase);
-        let encryption = in_background(move || {
+        let encryption = try_blocking(move || {
             let encryption = passphrase.map(|passphrase| vault.backup_encryption(&passphrase));
             Ok(encryption.transpose()?)
         });

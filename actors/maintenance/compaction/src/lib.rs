@@ -20,6 +20,7 @@ use std::sync::Arc;
 
 use troupe_cluster::ServiceError;
 use troupe_protocol::{api::Warning, cluster::NodeCompaction, time::Timestamp};
+use troupe_runtime::clock;
 use troupe_runtime::{Actor, ActorError, ActorPath, ChildSpec, Context, Mailbox, NoMessage, System};
 
 pub use work::CompactionParts;
@@ -59,7 +60,7 @@ impl CompactionHandle {
 
     /// Whether this node's compaction has failed or is overdue.
     pub fn warning(&self) -> Option<Warning> {
-        self.0.schedule.lock().warning(work::now())
+        self.0.schedule.lock().warning(clock::now())
     }
 }
 

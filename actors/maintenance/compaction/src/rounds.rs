@@ -14,8 +14,9 @@ use troupe_protocol::cluster::NodeCompaction;
 use troupe_protocol::error::Code;
 use troupe_protocol::id::NodeId;
 use troupe_runtime::Deadline;
+use troupe_runtime::clock;
 
-use crate::work::{Compactor, now};
+use crate::work::Compactor;
 
 const RPC: Rpc<Question, Vec<NodeCompaction>> = Rpc::new("compaction");
 const TURN_WITHIN: Duration = Duration::from_hours(1);
@@ -42,7 +43,7 @@ pub fn serve(compactor: &Arc<Compactor>) {
 }
 
 async fn answer_here(compactor: &Arc<Compactor>, question: Question) -> Answer {
-    let is_due = compactor.schedule.lock().is_due(now());
+    let is_due = compactor.schedule.lock().is_due(clock::now());
     match question {
         Question::CompactAll => run_alone(&compactor.round, compact_all(Arc::clone(compactor))).await,
         Question::Sweep => {

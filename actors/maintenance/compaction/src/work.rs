@@ -8,12 +8,14 @@ use std::time::Duration;
 use parking_lot::Mutex;
 use troupe_blobs::BlobService;
 use troupe_cluster::{ClusterHandle, ServiceError, log::LogHandle};
-use troupe_policy::data_owner::{DataOwner, DataOwners, failed, in_background};
+use troupe_policy::data_owner::{DataOwner, DataOwners, failed};
 use troupe_policy::erasure;
 use troupe_protocol::cluster::NodeCompaction;
 use troupe_protocol::error::Code;
 use troupe_protocol::time::Timestamp;
 use troupe_runtime::Deadline;
+use troupe_runtime::blocking;
+use troupe_runtime::clock;
 use troupe_store::{Store, StoreError, files};
 
 use crate::state::Schedule;
@@ -59,7 +61,7 @@ impl Compactor {
         // After an unreadable time, the node is due at once.
         let compacted_at = read_time(&parts.store).unwrap_or_default();
         Self {
-            schedule: Mutex::new(Schedule::new(parts.erase_within, compacted_at, now())),
+            schedule: Mutex::new(Schedule::new(parts.erase_within, compacted_at, clock::now())),
             parts,
             round: Arc::default(),
             turn: Arc::default(),
@@ -74,7 +76,7 @@ impl Compactor {
 
     /// The caller holds [`turn`](Self::turn).
     pub async fn compact(self: Arc<Self>) -> Result<NodeCompaction, ServiceError> {
-        let began_at = now();
+        let began_at = clock::now();
         // A node that is still behind stays due, without a pause.
         self.catch_up().await?;
         let done = self.erase(began_at).await;
@@ -90,7 +92,7 @@ impl Compactor {
             }
             Err(error) => {
                 tracing::warn!(%error, "cannot compact the data folder");
-                schedule.failure = Some((now(), error.to_string()));
+                schedule.failure = Some((clock::now(), error.to_string()));
             }
         }
         done
@@ -119,7 +121,7 @@ impl Compactor {
         let compacted = self.store.compact().await.map_err(failed)?;
         swept.and(owners_compacted).and(removed).and(unstaged)?;
         let store = self.store.clone();
-        in_background(move || write_time(&store, began_at))
+        blocking(move || write_time(&store, began_at))
             .await?
             .map_err(failed)?;
         Ok(NodeCompaction {
@@ -205,17 +207,13 @@ where
     Ok(())
 }
 
-pub fn now() -> Timestamp {
-    jiff::Timestamp::now().into()
-}
-
 /// The time of a folder that was never compacted begins now.
 fn read_time(store: &Store) -> Option<Timestamp> {
     if let Some(text) = files::read_private(&store.folder().join(FILE)).ok()? {
         return text.trim().parse().ok();
     }
-    let _ = write_time(store, now()); // the next start or compaction writes it
-    Some(now())
+    let _ = write_time(store, clock::now()); // the next start or compaction writes it
+    Some(clock::now())
 }
 
 fn write_time(store: &Store, time: Timestamp) -> Result<(), StoreError> {

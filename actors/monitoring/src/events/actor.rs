@@ -16,6 +16,7 @@ use troupe_protocol::observe::ExitReason;
 use troupe_protocol::server::{Audience, name::BUILTIN_SERVER};
 use troupe_protocol::text::shortened;
 use troupe_registry::RegistryHandle;
+use troupe_runtime::clock;
 use troupe_runtime::{Actor, ActorError, ActorPath, ChildSpec, Context, Mailbox, System};
 use troupe_secrets::vault::VaultHandle;
 use troupe_store::{RecordBatch, WriteError};
@@ -132,7 +133,7 @@ impl EventsHandle {
 type States = BTreeMap<String, String>;
 
 fn event(kind: ClusterEventKind, subject: &str, announcement: Announcement) -> ClusterEvent {
-    sentences::event(jiff::Timestamp::now().into(), kind, subject, announcement)
+    sentences::event(clock::now(), kind, subject, announcement)
 }
 
 impl Events {

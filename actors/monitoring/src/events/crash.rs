@@ -15,6 +15,7 @@ use troupe_cluster::dispatcher::encode;
 use troupe_protocol::cluster::Membership;
 use troupe_protocol::id::NodeId;
 use troupe_runtime::Deadline;
+use troupe_runtime::blocking;
 use troupe_store::files;
 
 use super::{EventsHandle, NODE};
@@ -41,7 +42,7 @@ impl EventsHandle {
             true => drop(files::write_private(&marker, &[])),
             false => drop(std::fs::remove_file(&marker)),
         };
-        let _ = tokio::task::spawn_blocking(marking).await;
+        let _ = blocking(marking).await;
     }
 
     /// The members that are back from a crash without an event. `None` while a restarted member does not answer yet.

@@ -5,6 +5,7 @@ use serde_json::json;
 use troupe_protocol::access::{AuditEvent, AuditId};
 use troupe_protocol::api::{Remedy, Warning, WarningScope};
 use troupe_protocol::time::Timestamp;
+use troupe_runtime::clock;
 use troupe_secrets::vault::VaultHandle;
 use troupe_store::{RecordBatch, WriteError};
 use troupe_telemetry::TelemetryHandle;
@@ -62,7 +63,7 @@ impl EventsHandle {
             {
                 let failure = delivery.failure.lock().clone();
                 let failure = failure.as_deref().unwrap_or("the receiver is slow");
-                let minutes = (jiff::Timestamp::now().as_millisecond() - since.unix_ms()) / 60_000;
+                let minutes = (clock::unix_ms() - since.unix_ms()) / 60_000;
                 let reason =
                     format!("the audit entries of the last {minutes} min are not delivered yet ({failure})");
                 warnings.push(
@@ -87,7 +88,7 @@ impl EventsHandle {
             Ok(entries) => entries.first()?.at,
             Err(_) => Timestamp::from_unix_ms(position.as_ulid().timestamp_ms() as i64),
         };
-        (jiff::Timestamp::now().as_millisecond() - since.unix_ms() > age_ms).then_some(since)
+        (clock::unix_ms() - since.unix_ms() > age_ms).then_some(since)
     }
 
     /// Removes the positions of receivers that are no longer set.

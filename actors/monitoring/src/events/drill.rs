@@ -7,6 +7,7 @@ use troupe_protocol::cluster::{Generation, Member, MemberState, Role};
 use troupe_protocol::error::{Code, Coded};
 use troupe_protocol::id::NodeId;
 use troupe_runtime::Deadline;
+use troupe_runtime::clock;
 use troupe_store::{RecordBatch, WriteError};
 
 use super::EventsHandle;
@@ -48,12 +49,7 @@ impl EventsHandle {
         if let Some(reason) = self.obstacle(member) {
             return Err(DrillError::Refused(member.name.to_string(), reason));
         }
-        let order = format!(
-            "{} {} {}",
-            member.id,
-            member.generation,
-            jiff::Timestamp::now().as_second()
-        );
+        let order = format!("{} {} {}", member.id, member.generation, clock::unix_s());
         let mut batch = RecordBatch::default();
         self.states
             .guard_into(&mut batch, ORDER, earlier.map(|earlier| earlier.version));
@@ -113,7 +109,7 @@ impl EventsHandle {
                 .parse::<i64>()
                 .ok()
         };
-        ordered_s().is_some_and(|at_s| at_s.abs_diff(jiff::Timestamp::now().as_second()) < ORDER_VALID_S)
+        ordered_s().is_some_and(|at_s| at_s.abs_diff(clock::unix_s()) < ORDER_VALID_S)
     }
 
     /// Ends the process when that is ordered.

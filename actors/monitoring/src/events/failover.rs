@@ -21,6 +21,7 @@ use troupe_protocol::server::ServerName;
 use troupe_protocol::time::Timestamp;
 use troupe_protocol::upstream::UpstreamState;
 use troupe_runtime::Deadline;
+use troupe_runtime::clock;
 use troupe_store::{RecordBatch, Versioned, WriteError};
 
 use super::{EventSources, EventsHandle, OPEN, sentences};
@@ -177,9 +178,7 @@ impl EventsHandle {
         else {
             return self.states.remove(&format!("{OPEN}{id}")).await;
         };
-        let age = jiff::Timestamp::now()
-            .duration_since(event.at.as_jiff())
-            .unsigned_abs();
+        let age = clock::precise().duration_since(event.at.as_jiff()).unsigned_abs();
         if failover.moved_ms.is_none() {
             self.note_servers(&mut failover, age, &sources.upstreams);
         }

@@ -30,6 +30,7 @@ use troupe_protocol::api::{PAGE_ITEMS_DEFAULT, PAGE_ITEMS_MAX, Severity};
 use troupe_protocol::console::{ClusterEvent, ClusterEventKind, ClusterEventPage, ClusterEventQuery};
 use troupe_protocol::server::ServerName;
 use troupe_runtime::Deadline;
+use troupe_runtime::clock;
 use troupe_store::life_cycle::{Audit, LifeCycle, PersonalData, Restore};
 use troupe_store::replicated::WRITE_WITHIN;
 use troupe_store::{RecordBatch, ReplicatedTree, Store, StoreError, WriteError};
@@ -102,7 +103,7 @@ impl EventsHandle {
             webhook_failure: Arc::default(),
             audit,
             deliveries: receivers.into_iter().map(Delivery::new).collect(),
-            started: position_at(jiff::Timestamp::now().as_millisecond()),
+            started: position_at(clock::unix_ms()),
         };
         handle.serve_crash();
         handle
@@ -167,7 +168,7 @@ impl EventsHandle {
         severity: Severity,
         text: String,
     ) -> Result<(), StoreError> {
-        let now = jiff::Timestamp::now().into();
+        let now = clock::now();
         let event = sentences::event(now, ClusterEventKind::Server, server.as_str(), (severity, text));
         self.put_into(batch, event)
     }

@@ -10,6 +10,7 @@ use troupe_protocol::api::{Remedy, Warning, WarningScope};
 use troupe_protocol::console::ClusterEvent;
 use troupe_protocol::retry::{Backoff, retry_after};
 use troupe_runtime::Deadline;
+use troupe_runtime::clock;
 use troupe_secrets::vault::VaultHandle;
 use url::Url;
 
@@ -98,7 +99,7 @@ impl EventsHandle {
         let body = json!({ "type": format!("event.{}", event.kind), "timestamp": event.at, "text": text, "data": event });
         let sent = post(webhook, vault, &event.id, &body).await;
         *self.webhook_failure.lock() = sent.clone().err().map(|(reason, _)| reason);
-        let is_recent = jiff::Timestamp::now().as_millisecond() - event.at.unix_ms() < REPEATED_FOR_MS;
+        let is_recent = clock::unix_ms() - event.at.unix_ms() < REPEATED_FOR_MS;
         if is_recent { sent } else { Ok(()) }
     }
 }

@@ -11,6 +11,7 @@ use troupe_protocol::call_record::CallRecordOutcome;
 use troupe_protocol::error::Code;
 use troupe_protocol::id::NodeId;
 use troupe_protocol::mcp::method;
+use troupe_runtime::clock;
 
 use super::cause::{self, RowCause};
 
@@ -175,7 +176,7 @@ impl Counts {
             count.latest.pop_front();
         }
         // The start of a call is only known to the millisecond, which would mix up quick calls.
-        let now_us = jiff::Timestamp::now().as_microsecond();
+        let now_us = clock::precise().as_microsecond();
         count.latest.push_back((now_us, duration.as_millis() as u64));
     }
 

@@ -13,6 +13,7 @@ use troupe_cluster::shared_status::{Page, Reader, SharedStatus, read_all};
 use troupe_identity::access::AccessHandle;
 use troupe_protocol::access::KeyId;
 use troupe_protocol::id::NodeId;
+use troupe_runtime::Ticker;
 
 use super::EVERY;
 
@@ -50,8 +51,9 @@ pub async fn share(cluster: ClusterHandle, access: AccessHandle) {
     let (own, published) = (Arc::new(SharedStatus::default()), Arc::new(Published::default()));
     own.serve(&cluster, RPC);
     let merging = async {
+        let mut ticker = Ticker::new(EVERY);
         loop {
-            tokio::time::sleep(EVERY).await;
+            ticker.tick().await;
             if cluster.membership().members.len() < 2 {
                 continue;
             }
@@ -76,8 +78,9 @@ pub async fn share(cluster: ClusterHandle, access: AccessHandle) {
 async fn share_former_secrets(access: &AccessHandle, own: &SharedStatus, published: &Published) {
     // Each is published once, so that nodes do not bring back to each other what they have pruned.
     let mut told = HashSet::new();
+    let mut ticker = Ticker::new(FORMER_SECRETS_EVERY);
     loop {
-        tokio::time::sleep(FORMER_SECRETS_EVERY).await;
+        ticker.tick().await;
         if told.len() > UNKNOWN_KEYS_MAX {
             told.clear();
         }

@@ -57,6 +57,10 @@ use troupe_protocol::console::{CallHistory, CallHistoryQuery};
 use troupe_protocol::error::{Code, Coded};
 use troupe_protocol::id::NodeId;
 use troupe_protocol::time::Timestamp;
+use troupe_runtime::Tick;
+use troupe_runtime::Ticker;
+use troupe_runtime::blocking;
+use troupe_runtime::clock;
 use troupe_runtime::{
     Actor, ActorError, ActorPath, ChildSpec, Context, Deadline, ExitReason, Mailbox, Message, System,
 };
@@ -291,7 +295,7 @@ impl HistoryHandle {
     /// # Errors
     /// When the period is out of range, or the disk fails.
     pub async fn report(&self, query: CallHistoryQuery, role: Role) -> Result<CallHistory, HistoryError> {
-        let period = Period::of(&query, now_s())?;
+        let period = Period::of(&query, clock::unix_s())?;
         let mut report = Report::new(period, self.0.error_messages.are_shown_to(role));
         self.with(move |stored| {
             stored.database.scan(period, &query, |row| {
@@ -302,7 +306,7 @@ impl HistoryHandle {
             let first_s = stored.database.first_step_s(period.step_s)?;
             Ok(CallHistory {
                 first_call_at: first_s.map(|at_s| Timestamp::from_unix_ms(at_s * 1_000)),
-                ..report.finish(jiff::Timestamp::now().into())
+                ..report.finish(clock::now())
             })
         })
         .await
@@ -335,13 +339,13 @@ impl HistoryHandle {
         work: impl FnOnce(&mut Stored) -> Result<T, HistoryError> + Send + 'static,
     ) -> Result<T, HistoryError> {
         let shared = Arc::clone(&self.0);
-        let done = tokio::task::spawn_blocking(move || work(&mut shared.stored.lock()));
+        let done = blocking(move || work(&mut shared.stored.lock()));
         done.await
             .map_err(|error| HistoryError::Storage(error.to_string()))?
     }
 
     async fn write(&self) -> Result<(), HistoryError> {
-        let (mut calls, now_s) = (std::mem::take(&mut *self.0.unwritten.lock()), now_s());
+        let (mut calls, now_s) = (std::mem::take(&mut *self.0.unwritten.lock()), clock::unix_s());
         let shared = Arc::clone(&self.0);
         let rows = self.with(move |stored| {
             let offers = LazyCell::new(|| shared.offers.get().map(|offers| offers()).unwrap_or_default());
@@ -374,8 +378,9 @@ impl HistoryHandle {
 
     /// Asks one node after the other, so that no row arrives twice. Never ends.
     async fn fetch_from_all(self, changed: Arc<ChangedNodes>) {
+        let mut ticker = Ticker::new(EVERY);
         loop {
-            tokio::time::sleep(EVERY).await;
+            ticker.tick().await;
             let nodes = changed.0.lock().clone();
             for (node, change) in nodes {
                 let mut has_more = Some(true);
@@ -419,12 +424,8 @@ impl Reader for ChangedNodes {
     }
 }
 
-fn now_s() -> i64 {
-    jiff::Timestamp::now().as_second()
-}
-
 fn now_us() -> i64 {
-    jiff::Timestamp::now().as_microsecond()
+    clock::precise().as_microsecond()
 }
 
 struct History {
@@ -433,7 +434,7 @@ struct History {
     failure: Option<HistoryError>,
 }
 
-struct WriteDue;
+struct WriteDue(Tick);
 
 impl Message for WriteDue {
     fn name(&self) -> &'static str {
@@ -456,17 +457,16 @@ impl Actor for History {
             "share uses of keys",
             key_uses::share(cluster.clone(), self.access.clone()),
         );
-        ctx.send_after(EVERY, WriteDue);
+        ctx.every(EVERY, WriteDue);
         Ok(())
     }
 
-    async fn handle(&mut self, _: WriteDue, ctx: &Context<Self>) -> Result<(), ActorError> {
+    async fn handle(&mut self, WriteDue(_tick): WriteDue, ctx: &Context<Self>) -> Result<(), ActorError> {
         if let Err(error) = self.history.write().await
             && self.failure.replace(error.clone()).as_ref() != Some(&error)
         {
             tracing::warn!(%error, "calls are missing in the history");
         }
-        ctx.send_after(EVERY, WriteDue);
         Ok(())
     }
 

@@ -9,6 +9,7 @@ use std::time::Duration;
 use futures::FutureExt;
 use futures::future::BoxFuture;
 use parking_lot::Mutex;
+use tokio::sync::oneshot;
 use tokio::task::{AbortHandle, JoinSet};
 use troupe_protocol::observe::ExitReason;
 use troupe_protocol::trace::{Outcome, TraceContext};
@@ -19,6 +20,7 @@ use super::mailbox::Mailbox;
 use super::record::Record;
 use super::system::System;
 use crate::acting::{self, Acting};
+use crate::periodic::{Tick, Ticker};
 use crate::trace::{self, Step};
 
 /// An actor's hold on the world during one life.
@@ -99,6 +101,13 @@ impl<A: Actor> Context<A> {
         TimerHandle(self.tasks.run_after(delay, send))
     }
 
+    /// Sends a message to the actor itself once in each period, until it stops. At most one waits in the mailbox.
+    pub fn every(&self, period: Duration, message: fn(Tick) -> A::Message) {
+        let mailbox = self.mailbox.clone();
+        self.tasks
+            .run_every(period, Box::new(move |tick| mailbox.tell_own(message(tick))));
+    }
+
     /// Ends the actor after the message in hand: its work is done.
     pub fn stop(&self) {
         self.stop_with(ExitReason::Normal);
@@ -164,6 +173,18 @@ impl OwnedTasks {
             tokio::time::sleep(delay).await;
             action();
         })
+    }
+
+    fn run_every(&self, period: Duration, action: Box<dyn Fn(Tick) + Send>) {
+        self.add(async move {
+            let mut ticker = Ticker::new(period);
+            loop {
+                ticker.tick().await;
+                let (round, ended) = oneshot::channel();
+                action(Tick { _round: round });
+                let _ = ended.await;
+            }
+        });
     }
 
     fn add(&self, task: impl Future<Output = ()> + Send + 'static) -> AbortHandle {

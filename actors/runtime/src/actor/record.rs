@@ -15,6 +15,7 @@ use troupe_protocol::time::Timestamp;
 
 use super::mailbox::{Gate, Mailbox};
 use super::supervisor::SupervisorMessage;
+use crate::clock;
 use crate::metrics::Metrics;
 
 /// Exits kept of an actor.
@@ -114,7 +115,7 @@ impl Record {
             kind: OnceLock::new(),
             supervisor: OnceLock::new(),
             suspended: AtomicBool::new(false),
-            started_at: jiff::Timestamp::now().into(),
+            started_at: clock::now(),
             work: Mutex::new(Work::default()),
             life: Mutex::new(life),
             rate: Mutex::new(Rate {
@@ -177,7 +178,7 @@ impl Record {
     pub fn failed(&self, message: &'static str, error: String) {
         self.metrics.failed.fetch_add(1, Ordering::Relaxed);
         tracing::error!(actor = %self.path, message, error, "an actor failed to handle a message");
-        let at = jiff::Timestamp::now().into();
+        let at = clock::now();
         self.life.lock().last_error = Some(LastError {
             at,
             message: message.to_owned(),
@@ -202,7 +203,7 @@ impl Record {
             life.exits.pop_back();
         }
         life.exits.push_front(ActorExit {
-            at: jiff::Timestamp::now().into(),
+            at: clock::now(),
             reason: reason.clone(),
         });
         reason
@@ -221,7 +222,7 @@ impl Record {
     }
 
     pub fn recent(&self) -> Vec<RecentMessage> {
-        let now = jiff::Timestamp::now();
+        let now = clock::precise();
         let to_message = |recent: &Recent| {
             let ago = jiff::SignedDuration::try_from(recent.ended.elapsed()).unwrap_or_default();
             RecentMessage {

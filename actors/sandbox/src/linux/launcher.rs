@@ -17,6 +17,7 @@ use tokio::net::{TcpListener, UnixListener, UnixStream};
 use tokio::sync::OnceCell;
 use tokio_util::task::AbortOnDropHandle;
 use troupe_protocol::server::SandboxSupport;
+use troupe_runtime::blocking;
 
 use super::network::{self, Gate};
 use super::package::{Layer, Overlay};
@@ -246,9 +247,7 @@ impl Launcher {
             };
             Ok::<_, String>((plan, Held { layer, _link: link }))
         };
-        let (plan, held) = tokio::task::spawn_blocking(plan)
-            .await
-            .doing("prepare the sandbox")??;
+        let (plan, held) = blocking(plan).await.doing("prepare the sandbox")??;
         Ok(Launch {
             held,
             ..self.launch(plan, gate, proxy)?

@@ -9,11 +9,12 @@ use tokio::time::Instant;
 use troupe_protocol::retry::Backoff;
 use troupe_protocol::server::ServerName;
 use troupe_protocol::time::Timestamp;
+use troupe_runtime::clock;
 use troupe_runtime::{Actor, ActorError, ActorPath, ChildSpec, Context, Mailbox, System};
 
 use crate::reading::Refresh;
 use crate::source::Source;
-use crate::{CatalogRecord, Catalogs, now};
+use crate::{CatalogRecord, Catalogs};
 use troupe_runtime::NoMessage;
 
 /// The official registry expects about one reading an hour.
@@ -139,7 +140,7 @@ impl Catalogs {
             return None;
         }
         let is_older =
-            |at: Timestamp, age: Duration| now().unix_ms() - at.unix_ms() >= age.as_millis() as i64;
+            |at: Timestamp, age: Duration| clock::now().unix_ms() - at.unix_ms() >= age.as_millis() as i64;
         let is_complete = record.unread.is_none() && self.loaded(&record.copy).is_some();
         if is_complete && !is_older(record.refreshed_at, REFRESH_EVERY) {
             return None;

@@ -9,11 +9,12 @@ use troupe_protocol::server::catalog::{CatalogEntry, CatalogEntryDetail, Catalog
 use troupe_protocol::server::official::LATEST;
 use troupe_protocol::server::{Audience, OfficialStatus, ServerName};
 use troupe_registry::{compare_versions, install};
+use troupe_runtime::clock;
 
 use crate::copies::Opened;
 use crate::copy::{Line, Version};
 use crate::names::{Found, is_named, resolve};
-use crate::{CatalogError, Catalogs, now};
+use crate::{CatalogError, Catalogs};
 
 /// What the score of an entry is multiplied by if it cannot be installed, or is deprecated.
 const UNUSABLE: f32 = 0.5;
@@ -295,7 +296,9 @@ impl Catalogs {
             );
         }
         for (name, record) in self.all() {
-            if record.error.is_some() && now().unix_ms() - record.refreshed_at.unix_ms() > STALE_AFTER_MS {
+            if record.error.is_some()
+                && clock::now().unix_ms() - record.refreshed_at.unix_ms() > STALE_AFTER_MS
+            {
                 let text = format!("catalogue {name} could not be refreshed for more than a day");
                 warnings.push(warning(
                     "catalog_stale",

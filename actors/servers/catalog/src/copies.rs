@@ -11,11 +11,12 @@ use troupe_blobs::{BlobError, BlobOwner, BlobService, Pins};
 use troupe_protocol::server::ServerName;
 use troupe_protocol::server::catalog::OFFICIAL_REGISTRY;
 use troupe_runtime::Deadline;
+use troupe_runtime::try_blocking;
 use troupe_store::BlobId;
 
 use crate::copy::Copy;
 use crate::draft::Draft;
-use crate::{CatalogRecord, Catalogs, blocking, builtin};
+use crate::{CatalogRecord, Catalogs, builtin};
 
 /// Releases up to 0.4 kept the copies in this folder.
 const FORMER_FOLDER: &str = "catalogs";
@@ -106,7 +107,10 @@ impl Catalogs {
                 .put_with(|file| draft.write_to(file))
                 .map_err(io::Error::other)
         };
-        let (id, pins) = blocking(write).await.map_err(failed)?;
+        let (id, pins) = try_blocking(write)
+            .await
+            .map_err(|error| error.to_string())
+            .map_err(failed)?;
         let copy = match self.loaded(&id) {
             Some(copy) => copy,
             None => self.open_file(&id).await.map_err(failed)?,
@@ -116,7 +120,9 @@ impl Catalogs {
 
     async fn open_file(&self, id: &BlobId) -> Result<Arc<Copy>, String> {
         let path = self.parts.blobs.path(id);
-        blocking(move || Copy::open(Box::new(File::open(path)?), false).map(Arc::new)).await
+        try_blocking(move || Copy::open(Box::new(File::open(path)?), false).map(Arc::new))
+            .await
+            .map_err(|error| error.to_string())
     }
 
     /// Opens the copy in the data folder, or that of another node.
@@ -134,7 +140,9 @@ impl Catalogs {
     async fn adopt_former_copies(&self) -> bool {
         let blobs = self.parts.blobs.clone();
         let folder = self.parts.store.folder().join(FORMER_FOLDER);
-        let adopted = blocking(move || move_to_blobs(&folder, &blobs)).await;
+        let adopted = try_blocking(move || move_to_blobs(&folder, &blobs))
+            .await
+            .map_err(|error| error.to_string());
         if let Err(error) = &adopted {
             tracing::warn!(%error, "cannot move the copies of catalogues; trying again later");
         }

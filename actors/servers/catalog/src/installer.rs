@@ -14,6 +14,7 @@ use troupe_protocol::server::catalog::{CatalogEntryDetail, CatalogEntryQuery, In
 use troupe_protocol::server::{Audience, Sandbox, ServerName};
 use troupe_registry::proposal::{Entered, SandboxLimits};
 use troupe_registry::{Installation, RegistryError, check_install_format};
+use troupe_runtime::blocking;
 
 use crate::{CatalogError, Catalogs};
 
@@ -93,7 +94,7 @@ impl Catalogs {
     /// Finds out which permissions this node can give to the values.
     pub(super) async fn examined(&self, entered: Entered) -> Entered {
         let limits = self.sandbox_limits().await;
-        let examining = tokio::task::spawn_blocking(move || entered.examined(&limits));
+        let examining = blocking(move || entered.examined(&limits));
         examining.await.unwrap_or_default()
     }
 

@@ -41,6 +41,7 @@ use troupe_protocol::server::ServerName;
 use troupe_protocol::server::catalog::Catalog;
 use troupe_protocol::server::recipe::BUILTIN_CATALOG;
 use troupe_protocol::time::Timestamp;
+use troupe_runtime::clock;
 use troupe_store::life_cycle::{Audit, AuditedKind, LifeCycle, PersonalData, Restore};
 
 pub use builtin::keeps_no_files;
@@ -108,7 +109,7 @@ impl CatalogRecord {
             entries: 0,
             skipped: 0,
             skipped_reason: None,
-            refreshed_at: now(),
+            refreshed_at: clock::now(),
             error: None,
             is_builtin: false,
             unread: None,
@@ -257,15 +258,4 @@ fn builtin_record(name: &ServerName) -> Result<CatalogRecord, CatalogError> {
         )));
     }
     Ok(CatalogRecord::builtin())
-}
-
-async fn blocking<T: Send + 'static>(
-    work: impl FnOnce() -> io::Result<T> + Send + 'static,
-) -> Result<T, String> {
-    let done = tokio::task::spawn_blocking(work).await.map_err(io::Error::from);
-    done.and_then(|done| done).map_err(|error| error.to_string())
-}
-
-fn now() -> Timestamp {
-    jiff::Timestamp::now().into()
 }

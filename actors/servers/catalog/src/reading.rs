@@ -8,13 +8,14 @@ use std::time::Duration;
 use troupe_protocol::server::catalog::{Catalog, NewCatalog};
 use troupe_protocol::server::{OfficialStatus, ServerName};
 use troupe_runtime::Deadline;
+use troupe_runtime::try_blocking;
 use troupe_store::WriteError;
 use troupe_store::files::nameless;
 use troupe_store::replicated::RecordVersion;
 
 use crate::draft::Draft;
 use crate::source::{Pass, Position, Source, Stop};
-use crate::{CatalogError, CatalogRecord, Catalogs, blocking, builtin_record};
+use crate::{CatalogError, CatalogRecord, Catalogs, builtin_record};
 
 /// The time of a step for which a person waits, and of one in the background. Each step makes all nodes fetch the copy.
 const STEP_BY_HAND: Duration = Duration::from_secs(30);
@@ -50,7 +51,9 @@ impl Catalogs {
             }
             (None, Some(text), false) if new.headers.is_empty() => {
                 let mut draft = self.new_draft().map_err(CatalogError::Unreadable)?;
-                let read = blocking(move || draft.add_text(&text).map(|()| draft)).await;
+                let read = try_blocking(move || draft.add_text(&text).map(|()| draft))
+                    .await
+                    .map_err(|error| error.to_string());
                 read.and_then(|draft| checked(CatalogRecord::new(None), draft))
             }
             (None, None, true) if new.headers.is_empty() => {
@@ -153,7 +156,9 @@ impl Catalogs {
                 only = Some(OfficialStatus::Deleted);
             }
             let path = self.parts.blobs.path(&earlier.copy);
-            draft = blocking(move || draft.add_copy(&path, only).map(|()| draft)).await?;
+            draft = try_blocking(move || draft.add_copy(&path, only).map(|()| draft))
+                .await
+                .map_err(|error| error.to_string())?;
         }
         let has_steps = earlier.is_none_or(|earlier| earlier.unread.is_some());
         let step = if how == Refresh::ByHand {

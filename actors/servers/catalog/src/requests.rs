@@ -7,10 +7,11 @@ use std::sync::atomic::Ordering;
 use serde::{Deserialize, Serialize};
 use troupe_protocol::access::{Principal, Role};
 use troupe_protocol::server::catalog::{CatalogEntry, InstallRequest, InstallRequestState};
+use troupe_runtime::clock;
 use troupe_store::BlobId;
 
 use crate::names::{is_named, resolve};
-use crate::{CatalogError, Catalogs, now};
+use crate::{CatalogError, Catalogs};
 
 const REASON_CHARS_MAX: usize = 500;
 const PENDING_PER_USER_MAX: usize = 20;
@@ -106,7 +107,7 @@ impl Catalogs {
             entry: entry.name.clone(),
             requester,
             reason,
-            at: now(),
+            at: clock::now(),
             state: InstallRequestState::Pending,
         };
         self.requests

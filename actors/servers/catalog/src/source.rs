@@ -13,12 +13,14 @@ use troupe_protocol::server::official::LATEST;
 use troupe_protocol::server::pages::{self, ListPage, PAGE_WITHIN, page_url};
 use troupe_protocol::time::Timestamp;
 use troupe_runtime::Deadline;
+use troupe_runtime::blocking;
+use troupe_runtime::try_blocking;
 use troupe_secrets::vault::VaultHandle;
 use troupe_store::BLOB_BYTES_MAX;
 use url::Url;
 
+use crate::CatalogError;
 use crate::draft::Draft;
-use crate::{CatalogError, blocking};
 
 /// Of 100 versions each.
 const PAGES_MAX: usize = 5_000;
@@ -104,7 +106,9 @@ impl Source {
                 .map_err(|failure| failure.reason)?;
             let text = String::from_utf8_lossy(&content).into_owned();
             return Ok((
-                blocking(move || draft.add_text(&text).map(|()| draft)).await?,
+                try_blocking(move || draft.add_text(&text).map(|()| draft))
+                    .await
+                    .map_err(|error| error.to_string())?,
                 None,
             ));
         }
@@ -117,7 +121,9 @@ impl Source {
             let cursor = match at.page(&client, &url, &headers, has_answered).await {
                 Ok(ListPage { entries, cursor }) => {
                     has_answered = true;
-                    draft = blocking(move || draft.add(entries).map(|()| draft)).await?;
+                    draft = try_blocking(move || draft.add(entries).map(|()| draft))
+                        .await
+                        .map_err(|error| error.to_string())?;
                     cursor
                 }
                 // A registry need not support the filter of this pass.
@@ -266,7 +272,10 @@ impl Position {
             Pass::All | Pass::Latest => {}
         }
         let content = get(client, &url, headers, has_answered).await?;
-        match blocking(move || Ok(ListPage::parse(&content))).await {
+        match blocking(move || ListPage::parse(&content))
+            .await
+            .map_err(|error| error.to_string())
+        {
             Ok(Some(page)) if page.cursor.is_some() && page.cursor == self.cursor => {
                 Err(lasting("the registry returns the same page again"))
             }

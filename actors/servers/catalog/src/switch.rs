@@ -15,10 +15,11 @@ use troupe_protocol::error::Coded;
 use troupe_protocol::server::{LastUpgrade, ServerEntry};
 use troupe_protocol::time::Timestamp;
 use troupe_registry::{Installation, RegistryError};
+use troupe_runtime::clock;
 use troupe_runtime::{Deadline, acting};
 
 use crate::installer::{Claim, not_installable, reason_of};
-use crate::{CatalogError, Catalogs, now};
+use crate::{CatalogError, Catalogs};
 
 /// How long new calls wait for those of the former version.
 const CALLS_END_WITHIN: Duration = Duration::from_secs(15);
@@ -66,7 +67,7 @@ impl Switch {
             parts.registry.install(installation).await?;
             return Ok(Vec::new());
         }
-        let at = now();
+        let at = clock::now();
         let restores_only = self.restores.is_some() && !self.is_undo;
         if parts.registry.cluster_format() >= ClusterFormat::V5 && !restores_only {
             installation.operation.last_upgrade = Some(self.last_upgrade(at));
@@ -102,7 +103,7 @@ impl Switch {
         let held = processes.hold_starts().await;
         self.go_back(way_back, &reason).await?;
         let files = match &homes {
-            Some(homes) => match homes.restore(at, now()).await {
+            Some(homes) => match homes.restore(at, clock::now()).await {
                 Ok(()) => {
                     "Its home folder is as it was; allowed paths and remote data are not restored".to_owned()
                 }

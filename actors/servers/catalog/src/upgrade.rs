@@ -20,10 +20,11 @@ use troupe_registry::package_locks::runner_of;
 use troupe_registry::proposal::Entered;
 use troupe_registry::{Installation, RegistryError, check_install_format};
 use troupe_runtime::Deadline;
+use troupe_runtime::clock;
 
 use crate::installer::{Verdict, not_installable};
 use crate::switch::Switch;
-use crate::{CatalogError, Catalogs, now};
+use crate::{CatalogError, Catalogs};
 
 const LIST_WITHIN: Duration = Duration::from_secs(30);
 /// The end of today, in any time zone, is no mistake.
@@ -110,7 +111,7 @@ impl Upgrader<'_> {
             ));
         }
         if let Some(date) = request.libraries_as_of
-            && date > now().plus(DATE_AHEAD_MAX)
+            && date > clock::now().plus(DATE_AHEAD_MAX)
         {
             return Err(CatalogError::Invalid(format!(
                 "the date {} is in the future; for the newest libraries, use --as-of now",
@@ -250,7 +251,7 @@ impl Upgrader<'_> {
                 .map(|last| last.former_libraries)
                 .unwrap_or_default();
         }
-        let usual = now().minus(self.catalogs.parts.upstreams.library_age_min());
+        let usual = clock::now().minus(self.catalogs.parts.upstreams.library_age_min());
         let present = self
             .installed
             .as_ref()
@@ -259,7 +260,13 @@ impl Upgrader<'_> {
         let later = present.filter(|present| *present > usual);
         let as_of = if self.request.libraries {
             // With a given date, a crash fails the upgrade instead of bringing older libraries.
-            Some(self.request.libraries_as_of.or(later).unwrap_or(usual).min(now()))
+            Some(
+                self.request
+                    .libraries_as_of
+                    .or(later)
+                    .unwrap_or(usual)
+                    .min(clock::now()),
+            )
         } else if plan.report.from != plan.report.to && operation.is_process() {
             plan.installation.tested_at().or(later)
         } else {

@@ -12,10 +12,10 @@ use secrecy::{ExposeSecret, SecretString};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use tokio::runtime::Handle;
-use tokio::task::spawn_blocking;
 use tokio::time::timeout;
 use troupe_protocol::time::Timestamp;
 use troupe_protocol::upstream::{LoginGrant, ServerLogin, ServerLoginState};
+use troupe_runtime::blocking;
 use url::Url;
 
 use super::challenge::has_default_endpoint;
@@ -301,7 +301,7 @@ impl Login {
             let late = || AuthError::ClientCredentialsError("timeout".to_owned());
             runtime.block_on(exchange).map_err(|_| late())?
         };
-        let exchanged = spawn_blocking(exchange).await;
+        let exchanged = blocking(exchange).await;
         exchanged.map_err(|error| AuthError::InternalError(error.to_string()))??;
         let login = Self::of(
             store,

@@ -1,4 +1,4 @@
-//! HTTP clients for servers, shared by all connections so that pools and TLS settings exist once.
+//! The HTTP clients of a node. All begin with [`builder`]. Connections to servers share theirs, so that pools and TLS settings exist once.
 
 use std::collections::BTreeMap;
 use std::error::Error;
@@ -8,7 +8,7 @@ use std::time::{Duration, SystemTime};
 
 use parking_lot::Mutex;
 use reqwest::header::{CONTENT_ENCODING, HeaderMap, HeaderName, HeaderValue};
-use reqwest::{Client, redirect};
+use reqwest::{Client, ClientBuilder, redirect};
 use secrecy::{ExposeSecret, SecretString};
 use troupe_protocol::address::is_on_this_machine;
 use troupe_protocol::error::innermost;
@@ -34,17 +34,36 @@ const IDLE_TIMEOUT: Duration = Duration::from_secs(3);
 /// Maximum number of headers in a response. Node keeps 2,000.
 pub const HEADERS_MAX: usize = 2_048;
 
+/// The settings that every client has. Prefer [`builder_for`] where the address is known.
+#[expect(
+    clippy::disallowed_methods,
+    reason = "the one place where a node's clients begin"
+)]
+pub fn builder() -> ClientBuilder {
+    // The provider belongs to the process; a second installation fails without effect.
+    let _ = rustls::crypto::ring::default_provider().install_default();
+    Client::builder().user_agent(AGENT)
+}
+
+/// As [`builder`]. Requests to this machine never go through a proxy, whatever the environment says.
+pub fn builder_for(url: &Url) -> ClientBuilder {
+    if is_on_this_machine(url) {
+        builder().no_proxy()
+    } else {
+        builder()
+    }
+}
+
 /// The client for a server at this address.
-///
-/// Addresses on this machine never go through a proxy, whatever the environment says.
 pub fn for_address(url: &Url) -> Result<Client, String> {
     static DIRECT: OnceLock<Result<Client, String>> = OnceLock::new();
     static BY_ENVIRONMENT: OnceLock<Result<Client, String>> = OnceLock::new();
-    if is_on_this_machine(url) {
-        DIRECT.get_or_init(|| build(|builder| builder.no_proxy())).clone()
+    let shared = if is_on_this_machine(url) {
+        &DIRECT
     } else {
-        BY_ENVIRONMENT.get_or_init(|| build(|builder| builder)).clone()
-    }
+        &BY_ENVIRONMENT
+    };
+    shared.get_or_init(|| build(url, |builder| builder)).clone()
 }
 
 /// As [`for_address`], for a server that may have trusted certificates of its own, in PEM format.
@@ -84,7 +103,7 @@ fn kept_client(
         return Ok(client.clone());
     }
     let tls = ca_certificate.map(super::trust::client_config).transpose()?;
-    let client = build(|mut builder| {
+    let client = build(url, |mut builder| {
         if let Some(tls) = tls {
             builder = builder.tls_backend_preconfigured(tls);
         }
@@ -123,11 +142,8 @@ pub fn check_decoded(headers: &HeaderMap) -> Result<(), String> {
     }
 }
 
-fn build(adjust: impl FnOnce(reqwest::ClientBuilder) -> reqwest::ClientBuilder) -> Result<Client, String> {
-    // The provider belongs to the process; a second installation fails without effect.
-    let _ = rustls::crypto::ring::default_provider().install_default();
-    let builder = Client::builder()
-        .user_agent(AGENT)
+fn build(url: &Url, adjust: impl FnOnce(ClientBuilder) -> ClientBuilder) -> Result<Client, String> {
+    let builder = builder_for(url)
         .connect_timeout(CONNECT_TIMEOUT)
         .pool_idle_timeout(IDLE_TIMEOUT)
         .tcp_nodelay(true)
@@ -142,25 +158,22 @@ fn build(adjust: impl FnOnce(reqwest::ClientBuilder) -> reqwest::ClientBuilder) 
 /// The client for a download. Unlike requests to servers, a download has no credentials in its headers, so redirects
 /// to other origins are followed.
 pub fn for_download(url: &Url) -> Result<Client, String> {
-    let is_local = is_on_this_machine(url);
-    build(|builder| {
-        let builder = builder
+    build(url, |builder| {
+        builder
             .no_gzip()
-            .redirect(redirect::Policy::custom(never_to_plain_http));
-        if is_local { builder.no_proxy() } else { builder }
+            .redirect(redirect::Policy::custom(never_to_plain_http))
     })
 }
 
 /// The client for a URL whose `addresses` the caller has checked. It connects to no others, and follows no redirects. A proxy
 /// resolves the name again.
 pub fn for_checked(url: &Url, addresses: &[SocketAddr]) -> Result<Client, String> {
-    let is_local = is_on_this_machine(url);
-    build(|mut builder| {
+    build(url, |mut builder| {
         builder = builder.redirect(redirect::Policy::none());
         if let Some(name) = url.domain() {
             builder = builder.resolve_to_addrs(name, addresses);
         }
-        if is_local { builder.no_proxy() } else { builder }
+        builder
     })
 }
 

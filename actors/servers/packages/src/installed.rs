@@ -12,6 +12,8 @@ use std::time::{Duration, SystemTime};
 use troupe_protocol::server::{DateSource, Libraries, ServerName};
 use troupe_protocol::time::Timestamp;
 use troupe_registry::package_locks;
+use troupe_runtime::blocking;
+use troupe_runtime::clock;
 use troupe_sandbox::{Request, copy_missing};
 
 use super::folder::{Folder, Record};
@@ -67,16 +69,12 @@ pub struct Confirmation {
     lock: Option<PackageLock>,
 }
 
-fn now() -> Timestamp {
-    jiff::Timestamp::now().into()
-}
-
 impl Destination {
     fn date(&self) -> LibraryDate {
         let (as_of, source) = match (self.attempt.fallback_date, self.libraries.as_of) {
             (Some(release), _) => (release, DateSource::Fallback),
             (None, Some(given)) => (given, DateSource::Given),
-            (None, None) => (now().minus(self.library_age_min), DateSource::MinimumAge),
+            (None, None) => (clock::now().minus(self.library_age_min), DateSource::MinimumAge),
         };
         LibraryDate { as_of, source }
     }
@@ -85,7 +83,7 @@ impl Destination {
     fn accepts(&self, record: &Record) -> bool {
         match record.unconfirmed_since {
             Some(since) => {
-                Some(since) >= self.attempt.requested_at && since.plus(UNCONFIRMED_USED_FOR) > now()
+                Some(since) >= self.attempt.requested_at && since.plus(UNCONFIRMED_USED_FOR) > clock::now()
             }
             // It may be that of a removed server of the same name.
             None => !self.is_trial,
@@ -228,7 +226,7 @@ impl Destination {
     ) -> io::Result<()> {
         file.set_len(0)?;
         let folder = installation.folder.clone();
-        tokio::task::spawn_blocking(move || folder.make_room()).await??;
+        blocking(move || folder.make_room()).await??;
         let versions = match lock {
             Some(lock) => Versions::Locked(lock),
             None => Versions::AsOf(self.date()),
@@ -237,7 +235,7 @@ impl Destination {
         installation.folder.write_record(&Record {
             interpreter: Some(Interpreter::of(installation).await?),
             resolution,
-            unconfirmed_since: Some(now()),
+            unconfirmed_since: Some(clock::now()),
         })?;
         file.write_all(program.as_os_str().as_encoded_bytes())
     }
@@ -266,7 +264,7 @@ impl Installed {
             let in_home = path.strip_prefix("home");
             in_home.is_ok_and(|path| !OF_NPM.iter().any(|own| path == *own))
         };
-        tokio::task::spawn_blocking(move || {
+        blocking(move || {
             std::fs::create_dir_all(&private)?;
             copy_missing(&of_scripts, &private, u64::MAX, &is_wanted)
         })

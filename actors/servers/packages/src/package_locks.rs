@@ -19,6 +19,7 @@ use troupe_protocol::cluster::ClusterFormat;
 use troupe_protocol::server::{InstalledPackage, ServerName};
 use troupe_registry::package_locks::{StoredLock, tree};
 use troupe_runtime::Deadline;
+use troupe_runtime::clock;
 use troupe_store::replicated::{RecordVersion, WRITE_WITHIN};
 use troupe_store::{RecordBatch, ReplicatedTree, Store, StoreError, Versioned, WriteError};
 
@@ -46,7 +47,7 @@ fn is_recent(lock: &StoredLock, now_ms: i64) -> bool {
 }
 
 fn applies(lock: &StoredLock, registration: Option<i64>) -> bool {
-    lock.belongs_to(registration) || (lock.registered_at_ms.is_none() && is_recent(lock, now_ms()))
+    lock.belongs_to(registration) || (lock.registered_at_ms.is_none() && is_recent(lock, clock::unix_ms()))
 }
 
 #[derive(Debug, thiserror::Error)]
@@ -131,7 +132,7 @@ impl PackageLocks {
             }
             let lock = StoredLock {
                 registered_at_ms: if is_trial { None } else { registration },
-                stored_at_ms: now_ms(),
+                stored_at_ms: clock::unix_ms(),
                 packed: pack(&own.text).await?,
                 package: own.package.clone(),
             };
@@ -181,7 +182,11 @@ impl PackageLocks {
     fn outdated(&self) -> Vec<(String, RecordVersion)> {
         let locks = self.tree.scan_versioned("").flatten();
         let locks = locks.map(|(key, Versioned { value, version })| (key, value, version));
-        outdated(locks.collect(), |server| self.registration(server), now_ms())
+        outdated(
+            locks.collect(),
+            |server| self.registration(server),
+            clock::unix_ms(),
+        )
     }
 }
 
@@ -222,10 +227,6 @@ fn outdated<V>(
         }
     }
     outdated
-}
-
-fn now_ms() -> i64 {
-    jiff::Timestamp::now().as_millisecond()
 }
 
 /// The text in gzip and Base64.

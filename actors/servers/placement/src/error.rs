@@ -2,6 +2,7 @@
 
 use std::io;
 
+use tokio::task::JoinError;
 use troupe_blobs::BlobError;
 use troupe_cluster::ClusterError;
 use troupe_protocol::error::{Code, Coded};
@@ -82,6 +83,12 @@ pub enum PlacementError {
     Write(#[from] WriteError),
     #[error(transparent)]
     Store(#[from] StoreError),
+}
+
+impl From<JoinError> for PlacementError {
+    fn from(error: JoinError) -> Self {
+        std::io::Error::from(error).into()
+    }
 }
 
 impl Coded for PlacementError {

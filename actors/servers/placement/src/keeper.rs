@@ -10,6 +10,7 @@ use tokio::time::Instant;
 use troupe_protocol::cluster::Placement;
 use troupe_protocol::server::{ServerEntry, ServerName};
 use troupe_runtime::Deadline;
+use troupe_runtime::Ticker;
 
 use crate::error::PlacementError;
 use crate::needs::Needs;
@@ -36,8 +37,7 @@ enum Chore {
 /// Never returns.
 pub(crate) async fn run(shared: Arc<Shared>) {
     let mut epochs = shared.cluster.epochs();
-    let mut ticks = tokio::time::interval(LOOK_EVERY);
-    ticks.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
+    let mut ticks = Ticker::immediate(LOOK_EVERY);
     let (mut running, mut begun) = (FuturesUnordered::new(), HashSet::new());
     let mut tidy_at = Instant::now();
     loop {

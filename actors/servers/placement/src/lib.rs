@@ -36,9 +36,10 @@ use std::time::SystemTime;
 
 use troupe_blobs::BlobOwner;
 use troupe_connections::upstream::Homes;
-use troupe_policy::data_owner::{DataOwner, LocalErasure, Remains, Step, failed, in_background};
+use troupe_policy::data_owner::{DataOwner, LocalErasure, Remains, Step, failed};
 use troupe_protocol::api::Warning;
 use troupe_protocol::server::{ServerEntry, ServerMove, ServerName, ServerPlacement};
+use troupe_runtime::try_blocking;
 use troupe_runtime::{
     Actor, ActorError, ActorPath, ChildSpec, Context, Deadline, Mailbox, NoMessage, System,
 };
@@ -230,7 +231,7 @@ impl DataOwner for PlacementHandle {
 
     fn compact(&self) -> Step<'_, Remains> {
         let placement = self.clone();
-        Box::pin(in_background(move || Remains {
+        Box::pin(try_blocking(move || Remains {
             files: placement.outdated_copies().into_iter().collect(),
             notes: Vec::new(),
         }))

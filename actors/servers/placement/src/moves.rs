@@ -11,11 +11,12 @@ use troupe_protocol::id::NodeId;
 use troupe_protocol::server::{Audience, ServerMove, ServerName};
 use troupe_protocol::text::shortened;
 use troupe_runtime::Deadline;
+use troupe_runtime::clock;
 
 use crate::error::PlacementError;
 use crate::needs::Needs;
 use crate::plan::{give_up, nodes_after};
-use crate::shared::{Shared, now};
+use crate::shared::Shared;
 
 /// How long an administrator waits for a move.
 const MOVE_WITHIN: Duration = Duration::from_secs(290);
@@ -67,7 +68,7 @@ impl Shared {
                 return Err(PlacementError::NotHere);
             }
             match &failure {
-                Some(reason) => give_up(placement, reason.clone(), now()),
+                Some(reason) => give_up(placement, reason.clone(), clock::now()),
                 None => finish(placement, &moving),
             }
             Ok(())
@@ -104,7 +105,7 @@ impl Shared {
                 if placement.moving.as_ref() != Some(moving) {
                     return Err(PlacementError::NotHere);
                 }
-                placement.relocate(vec![self.own], moving.reason.clone(), now());
+                placement.relocate(vec![self.own], moving.reason.clone(), clock::now());
                 Ok(())
             };
             self.change_placement(name, take).await?;
@@ -218,7 +219,7 @@ impl Shared {
         }
         placement.failed.remove(&to);
         if from == to || !membership.is_alive(from) {
-            placement.relocate(vec![to], BY_ADMINISTRATOR.to_owned(), now());
+            placement.relocate(vec![to], BY_ADMINISTRATOR.to_owned(), clock::now());
             placement.home = to;
         } else {
             placement.moving = Some(PlannedMove {
@@ -236,7 +237,11 @@ impl Shared {
 
 fn finish(placement: &mut Placement, moving: &PlannedMove) {
     if moving.starts_first {
-        placement.relocate(nodes_after(placement, moving), moving.reason.clone(), now());
+        placement.relocate(
+            nodes_after(placement, moving),
+            moving.reason.clone(),
+            clock::now(),
+        );
     }
     if moving.sets_home {
         placement.home = placement.nodes[0];

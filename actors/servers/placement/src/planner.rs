@@ -13,13 +13,14 @@ use troupe_protocol::api::Severity;
 use troupe_protocol::cluster::{ClusterFormat, Generation, Membership, Placement, PlacementChange};
 use troupe_protocol::id::NodeId;
 use troupe_runtime::Deadline;
+use troupe_runtime::clock;
 use troupe_store::replicated::WRITE_WITHIN;
 
 use crate::error::PlacementError;
 use crate::needs::Needs;
 use crate::plan::{Loads, Plan, Report};
 use crate::record::{key_of, key_of_removed};
-use crate::shared::{Shared, now};
+use crate::shared::Shared;
 use resting::Resting;
 
 /// The pause between two rounds while something waits for a node.
@@ -131,7 +132,7 @@ impl Planner {
                 reports,
                 loads: &loads,
                 long_up: &long_up,
-                now: now(),
+                now: clock::now(),
             };
             let after = plan.next(before);
             after

@@ -88,10 +88,6 @@ pub(crate) struct InstalledAhead {
     pub again_at: Option<Instant>,
 }
 
-pub(crate) fn now() -> Timestamp {
-    jiff::Timestamp::now().into()
-}
-
 impl Shared {
     pub fn new(parts: PlacementParts) -> Self {
         Self {

@@ -13,6 +13,7 @@ use std::{fmt, fs, io};
 
 use tempfile::TempDir;
 use troupe_protocol::server::ServerName;
+use troupe_runtime::clock;
 use troupe_sandbox::{Launcher, layer};
 use troupe_store::files::remove_foreign_folder;
 
@@ -145,7 +146,7 @@ impl ServerFiles {
 }
 
 fn now_s() -> u64 {
-    jiff::Timestamp::now().as_second().unsigned_abs()
+    clock::unix_s().unsigned_abs()
 }
 
 /// A folder that is removed in the background when this is dropped, or at the node's next start.

@@ -13,6 +13,7 @@ use troupe_protocol::server::{
     ServerSummary, StatusCounts, Transport,
 };
 use troupe_protocol::upstream::StartProgress;
+use troupe_runtime::clock;
 
 use super::error::RegistryError;
 use super::search::{MatchRank, Search};
@@ -263,7 +264,7 @@ fn summary(listed: &Listed, report: Option<&HealthReport>, audience: Audience) -
 /// Progress of a server's start, with its text.
 fn start_progress(report: &HealthReport) -> Option<StartProgress> {
     let progress = report.starting.clone()?;
-    Some(progress.at(jiff::Timestamp::now().into()))
+    Some(progress.at(clock::now()))
 }
 
 fn checked_limit(limit: Option<u32>) -> Result<usize, RegistryError> {

@@ -60,7 +60,7 @@ pub struct SetAside {
 
 impl SetAside {
     pub(crate) fn new(reason: Reason, name: &str) -> Self {
-        let at = Timestamp::from(jiff::Timestamp::now());
+        let at = troupe_runtime::clock::now();
         Self {
             id: format!("{}-{:016x}", at.unix_ms(), fastrand::u64(..)),
             reason,
@@ -77,7 +77,7 @@ impl SetAside {
     }
 
     fn age_ms(&self) -> i64 {
-        jiff::Timestamp::now().as_millisecond() - self.at.unix_ms()
+        troupe_runtime::clock::unix_ms() - self.at.unix_ms()
     }
 
     pub(crate) fn can_return(&self) -> bool {

@@ -15,6 +15,7 @@ use troupe_protocol::server::{
     ClearText, GrpcSource, McpGeneration, NewServer, OpenApiSource, SandboxChange, ServerEntry, ServerJson,
     ServerName, Transport, TransportKind,
 };
+use troupe_runtime::clock;
 use troupe_store::{RecordBatch, Store, WriteError};
 
 use crate::belongings::Belongings;
@@ -26,7 +27,7 @@ use crate::passed_headers;
 use crate::placement::{self, PlacementSettings};
 use crate::process::check_install_format;
 use crate::secrets::SecretSealer;
-use crate::shell::{digest_of, now, registration_of};
+use crate::shell::{digest_of, registration_of};
 use crate::state::{Change, RegistryState, unused_version};
 use crate::storage::RegistryStorage;
 use library_dates::LibraryDates;
@@ -296,7 +297,7 @@ impl RegistryDraft {
                 new.operation.origin = Some(stored.clone());
             }
         }
-        if wanted.libraries_as_of > Some(now()) {
+        if wanted.libraries_as_of > Some(clock::now()) {
             self.notes.push(format!(
                 "{name}: libraries_as_of is in the future, so an installation gets the newest libraries"
             ));
@@ -317,7 +318,7 @@ impl RegistryDraft {
             });
             new.operation.enabled = missing.is_empty();
         }
-        let mut change = self.state.replace(new, now())?;
+        let mut change = self.state.replace(new, clock::now())?;
         let paths = DataPaths {
             node: self.node,
             format: self.format,
@@ -362,7 +363,7 @@ impl RegistryDraft {
     /// # Errors
     /// When there is no such server.
     pub fn remove(&mut self, name: &ServerName) -> Result<(), RegistryError> {
-        let mut change = self.state.remove(name, now())?;
+        let mut change = self.state.remove(name, clock::now())?;
         change.dropped_secrets.push(seal::login_secret(name)?);
         self.descriptions.insert(name.clone(), None);
         self.take(name.as_str(), change)

@@ -15,6 +15,8 @@ use troupe_protocol::server::{
     Transport,
 };
 use troupe_protocol::time::Timestamp;
+use troupe_runtime::blocking;
+use troupe_runtime::clock;
 use troupe_runtime::{Actor, ActorError, ActorPath, ChildSpec, Context, Mailbox, System};
 use troupe_store::replicated::nudge;
 use troupe_store::{RecordBatch, Store, StoreError, WriteError};
@@ -170,7 +172,7 @@ impl RegistryActor {
         let name = registration.name.clone();
         let changed = self
             .change(document.map(|text| (name.clone(), text)), |state| {
-                let change = state.register(registration.clone(), now())?;
+                let change = state.register(registration.clone(), clock::now())?;
                 let secrets = secrets.clone();
                 Ok(Decision { change, secrets })
             })
@@ -198,7 +200,7 @@ impl RegistryActor {
                 let draft = draft::patched_transport(name, record.operation.transport.as_ref(), &patch)?;
                 let (transport, secrets) = split(name, draft, Some(record.revision + 1))?;
                 seal::check_references(transport.as_ref(), &*sealer)?;
-                let change = state.update(name, &patch, transport, now())?;
+                let change = state.update(name, &patch, transport, clock::now())?;
                 Ok(Decision { change, secrets })
             })
             .await;
@@ -218,7 +220,7 @@ impl RegistryActor {
     async fn install(&mut self, installation: &Installation) -> Result<Arc<ServerEntry>, RegistryError> {
         seal::check_references(installation.operation.transport.as_ref(), &*self.sealer)?;
         self.change(None, |state| {
-            let change = state.install(installation, now())?;
+            let change = state.install(installation, clock::now())?;
             let secrets = installation.secrets.clone();
             Ok(Decision { change, secrets })
         })
@@ -228,7 +230,7 @@ impl RegistryActor {
 
     async fn restart(&mut self, name: &ServerName) -> Result<Arc<ServerEntry>, RegistryError> {
         self.change(None, |state| {
-            let change = state.restart(name, now())?;
+            let change = state.restart(name, clock::now())?;
             let secrets = Vec::new();
             Ok(Decision { change, secrets })
         })
@@ -239,7 +241,7 @@ impl RegistryActor {
     async fn remove(&mut self, name: &ServerName) -> Result<(), RegistryError> {
         let changed = self
             .change(None, |state| {
-                let mut change = state.remove(name, now())?;
+                let mut change = state.remove(name, clock::now())?;
                 change.dropped_secrets.push(seal::login_secret(name)?);
                 let secrets = Vec::new();
                 Ok(Decision { change, secrets })
@@ -319,14 +321,14 @@ impl RegistryActor {
     ) -> Result<ImportReport, RegistryError> {
         let is_dry_run = source.dry_run;
         // Thousands of entries are read: not on a thread that others wait for.
-        let read = tokio::task::spawn_blocking(move || import::read(&source, &context)).await;
+        let read = blocking(move || import::read(&source, &context)).await;
         let read = read.map_err(|_| {
             RegistryError::import("an internal error occurred while the file was read; report this error")
         })??;
         let mut earlier = Vec::new();
         for _ in 0..DECISIONS_MAX {
             self.refresh().await?;
-            let mut plan = import::plan(&self.state, read.clone(), owner, now(), &*self.sealer);
+            let mut plan = import::plan(&self.state, read.clone(), owner, clock::now(), &*self.sealer);
             if is_dry_run {
                 return Ok(plan.report);
             }
@@ -560,10 +562,6 @@ fn split(
     Ok(sealing.map_or((None, Vec::new()), |sealing| {
         (Some(sealing.transport), sealing.secrets)
     }))
-}
-
-pub(super) fn now() -> Timestamp {
-    jiff::Timestamp::now().into()
 }
 
 #[cfg(test)]

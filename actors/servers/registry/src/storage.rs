@@ -6,6 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use troupe_protocol::server::ServerName;
+use troupe_runtime::blocking;
 
 use crate::messages::RegistryEvent;
 use crate::record::{Assembly, LIFE_CYCLE, SCHEMA_VERSION, StoredRecord, TREE, server_key};
@@ -61,7 +62,7 @@ impl RegistryStorage {
     pub async fn read(&mut self) -> Result<RegistryState, StoreError> {
         self.feed.drain();
         let tree = self.tree.clone();
-        let read = tokio::task::spawn_blocking(move || read_all(&tree)).await;
+        let read = blocking(move || read_all(&tree)).await;
         let (mut state, heads) = read.map_err(|error| StoreError::Failed {
             folder: self.store.folder().to_owned(),
             reason: error.to_string(),

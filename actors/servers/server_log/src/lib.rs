@@ -11,6 +11,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use parking_lot::Mutex;
 use secrecy::{ExposeSecret, SecretString};
 use troupe_protocol::upstream::{LogLine, LogSource};
+use troupe_runtime::clock;
 use troupe_sandbox::Refusal;
 use troupe_secrets::sensitive::{self, LineMasker};
 
@@ -125,7 +126,7 @@ impl LogRing {
             lines.pop_front();
         }
         lines.push_back(LogLine {
-            at: jiff::Timestamp::now().into(),
+            at: clock::now(),
             source,
             level,
             text,

@@ -7,6 +7,7 @@ use troupe_protocol::cluster::ClusterFormat;
 use troupe_protocol::error::Code;
 use troupe_protocol::guard::{Guard, GuardDefinition};
 use troupe_protocol::setup::Setup;
+use troupe_runtime::clock;
 use troupe_store::ReplicatedTree;
 
 use super::{Context, Kind, ObjectError};
@@ -73,7 +74,7 @@ impl Kind for Guards {
         Ok(Some(Guard {
             name: name.to_owned(),
             definition: wanted.clone(),
-            updated_at: jiff::Timestamp::now().into(),
+            updated_at: clock::now(),
             updated_by: context.by.to_owned(),
         }))
     }

@@ -7,6 +7,7 @@ use troupe_limits::{LIMITS_MAX, check_limit};
 use troupe_protocol::error::Code;
 use troupe_protocol::limits::{Limit, LimitDefinition};
 use troupe_protocol::setup::Setup;
+use troupe_runtime::clock;
 use troupe_store::ReplicatedTree;
 
 use super::{Context, Kind, ObjectError};
@@ -55,7 +56,7 @@ impl Kind for Limits {
         Ok(Some(Limit {
             name: name.to_owned(),
             definition: wanted.clone(),
-            updated_at: jiff::Timestamp::now().into(),
+            updated_at: clock::now(),
             updated_by: context.by.to_owned(),
         }))
     }

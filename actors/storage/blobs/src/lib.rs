@@ -39,6 +39,7 @@ use std::sync::{Arc, Weak};
 use bytes::Bytes;
 use parking_lot::Mutex;
 use troupe_cluster::ClusterHandle;
+use troupe_runtime::blocking;
 use troupe_store::{BlobId, Blobs, Store, StoreError};
 
 pub use batch::BlobBatch;
@@ -246,7 +247,7 @@ impl BlobService {
         work: impl FnOnce(&Self) -> Result<T, BlobError> + Send + 'static,
     ) -> Result<T, BlobError> {
         let service = self.clone();
-        let done = tokio::task::spawn_blocking(move || work(&service)).await;
+        let done = blocking(move || work(&service)).await;
         done.map_err(io::Error::from)?
     }
 }
@@ -254,6 +255,6 @@ impl BlobService {
 /// The ID of this content, computed outside the async threads: a large file takes a while.
 pub async fn id_of(content: &Bytes) -> BlobId {
     let own = content.clone();
-    let hashed = tokio::task::spawn_blocking(move || BlobId::of(&own)).await;
+    let hashed = blocking(move || BlobId::of(&own)).await;
     hashed.unwrap_or_else(|_| BlobId::of(content))
 }

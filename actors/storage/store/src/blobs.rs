@@ -14,6 +14,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
+use troupe_runtime::blocking;
 
 use super::{StoreError, files};
 
@@ -284,7 +285,7 @@ impl Blobs {
         &self,
         work: impl FnOnce() -> Result<T, StoreError> + Send + 'static,
     ) -> Result<T, StoreError> {
-        tokio::task::spawn_blocking(work).await.unwrap_or_else(|failure| {
+        blocking(work).await.unwrap_or_else(|failure| {
             let reason = format!("internal error: {failure}");
             Err(StoreError::File {
                 doing: "read or write files in",

@@ -6,6 +6,7 @@ use futures::{StreamExt, TryStreamExt, stream};
 use reqwest::Method;
 use serde_json::{Value, json};
 use troupe_protocol::mcp::Era;
+use troupe_runtime::clock;
 use troupe_store::life_cycle::PersonalData;
 use troupe_store::{Change, Store};
 use troupe_testbed::process::command_line;
@@ -82,7 +83,7 @@ impl Population {
         let tree = store
             .tree::<Value>("conversations", 1, PersonalData::ErasedByOwner)
             .map_err(failed("data folder"))?;
-        let now = jiff::Timestamp::now().to_string();
+        let now = clock::precise().to_string();
         let mut records = self.people.iter().cycle().take(conversations).map(|person| {
             let id = Ulid::generate().to_string();
             let summary = json!({

@@ -9,6 +9,7 @@ use std::{
 use axum::{Router, routing::post};
 use serde::Serialize;
 use serde_json::{Value, json};
+use troupe_outbound::http_client;
 use troupe_protocol::mcp::Era;
 use troupe_testbed::statistics::median;
 
@@ -66,7 +67,7 @@ async fn compare(folder: &Path, model_url: &str) -> Result<FirstTokenReport, Ben
     let node = BenchNode::start(setup).await?;
     node.register(&json!({ "name": "outside", "url": fixture.url }))
         .await?;
-    let http = reqwest::Client::builder().no_proxy().timeout(TIMEOUT).build();
+    let http = http_client::builder().no_proxy().timeout(TIMEOUT).build();
     let http = http.map_err(failed("HTTP client"))?;
     let (mut direct, mut new_chat, mut follow_up) = (Vec::new(), Vec::new(), Vec::new());
     for chat in 0..CHATS {

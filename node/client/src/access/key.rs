@@ -145,7 +145,7 @@ fn end(text: &str) -> Result<Timestamp, String> {
         .checked_mul(hours)
         .filter(|hours| (1..=HOURS_MAX).contains(hours));
     let span = jiff::SignedDuration::from_hours(hours.ok_or_else(invalid)?);
-    Ok((jiff::Timestamp::now() + span).into())
+    Ok((crate::system::now() + span).into())
 }
 
 fn tools_shown(text: &str) -> Result<ToolsShown, String> {
@@ -319,7 +319,7 @@ pub(super) fn list_in_words(keys: Vec<KeyInfo>) -> String {
     let mut table = Table::new(&headings);
     let mut rotated = String::new();
     let mut clients = Table::new(&["key", "connected client", "site", "address"]);
-    let now = Timestamp::from(jiff::Timestamp::now());
+    let now = Timestamp::from(crate::system::now());
     for key in keys {
         if let Some(grant) = key.grant {
             clients.row([key.name.clone(), grant.client_name, grant.site, grant.address]);

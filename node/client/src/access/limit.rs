@@ -300,7 +300,7 @@ fn list_in_words(limits: Vec<ListedLimit>) -> String {
 
 pub(super) fn usage_in_words(limits: Vec<CallerLimit>) -> String {
     let mut table = Table::new(&["name", "limit", "used", "left", "renews", "applies to"]);
-    let now = jiff::Timestamp::now().as_millisecond();
+    let now = crate::system::now().as_millisecond();
     for limit in limits {
         let definition = &limit.definition;
         let shared = if limit.shared { ", shared" } else { "" };

@@ -225,7 +225,7 @@ fn end(text: &str) -> Result<Timestamp, String> {
         .parse::<jiff::Timestamp>()
         .or_else(|_| format!("{text}T00:00:00Z").parse());
     match at.map_err(|_| "expected a date such as 2030-01-31, or a time such as 2030-01-31T18:00:00+01:00")? {
-        at if at <= jiff::Timestamp::now() => Err("the time has passed".to_owned()),
+        at if at <= crate::system::now() => Err("the time has passed".to_owned()),
         at => Ok(at.into()),
     }
 }
@@ -464,7 +464,7 @@ fn in_words(rules: Vec<AccessRule>) -> String {
             or_dash(Some(definition.note).filter(|note| !note.is_empty())),
             or_dash(definition.name),
             or_dash(definition.expires_at.map(Timestamp::as_jiff).map(|end| {
-                match end <= jiff::Timestamp::now() {
+                match end <= crate::system::now() {
                     true => format!("{end} (ended)"),
                     false => end.to_string(),
                 }

@@ -403,7 +403,7 @@ fn note_remaining_keys(user: &User, keys: &[KeyInfo], output: Output) {
     for key in keys {
         let has_ended = key
             .expires_at
-            .is_some_and(|end| end.as_jiff() <= jiff::Timestamp::now());
+            .is_some_and(|end| end.as_jiff() <= crate::system::now());
         if key.user.is_none() && key.sponsor.is_none() && !has_ended && names.contains(&key.created_by) {
             output.note(&format!(
                 "{} created the key {} (role: {}), which has no user and stays valid; revoke it with `troupe key revoke {}`",

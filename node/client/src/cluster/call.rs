@@ -112,7 +112,7 @@ fn outcome(text: &str) -> Result<CallRecordOutcome, String> {
 
 /// A time, or how long ago it was.
 pub(crate) fn moment(text: &str) -> Result<Timestamp, String> {
-    let now: Timestamp = jiff::Timestamp::now().into();
+    let now: Timestamp = crate::system::now().into();
     let ago = |unit: char, unit_ms: i64| {
         let number: i64 = text.strip_suffix(unit)?.parse().ok()?;
         Some(Timestamp::from_unix_ms(
@@ -369,14 +369,14 @@ mod tests {
     #[test]
     fn times_may_be_relative() {
         let day_ago = moment("1d").unwrap().unix_ms();
-        let now = jiff::Timestamp::now().as_millisecond();
+        let now = crate::system::now().as_millisecond();
         assert!((86_400_000..86_460_000).contains(&(now - day_ago)));
         assert_eq!(
             moment("2026-12-01T00:00:00Z").unwrap().unix_ms(),
             1_796_083_200_000
         );
         let recent = moment("20s").unwrap().unix_ms();
-        let age_ms = jiff::Timestamp::now().as_millisecond() - recent;
+        let age_ms = crate::system::now().as_millisecond() - recent;
         assert!((20_000..80_000).contains(&age_ms), "{age_ms}");
         let week_ago = moment("1w").unwrap().unix_ms();
         assert!(week_ago < day_ago - 5 * 86_400_000);

@@ -35,7 +35,7 @@ enum Grouping {
 }
 
 pub(super) async fn run(client: &Client, args: SummaryArgs, output: Output) -> Result<(), CliError> {
-    let period_s = (jiff::Timestamp::now().as_millisecond() - args.since.unix_ms()) / 1_000;
+    let period_s = (crate::system::now().as_millisecond() - args.since.unix_ms()) / 1_000;
     if !(1..=PERIOD_S_MAX + MARGIN_S).contains(&period_s) {
         return Err(CliError::usage(
             "--since must lie within the last seven days; for older calls, use `troupe call export`",

@@ -136,11 +136,9 @@ impl KubernetesApi {
         let failed =
             |error: reqwest::Error| CliError::Failed(format!("cannot create an HTTP client: {error}"));
         let authorities = Certificate::from_pem_bundle(read("ca.crt")?.as_bytes()).map_err(failed)?;
-        let http = reqwest::Client::builder()
-            .no_gzip()
+        let http = crate::system::http_builder()
             .timeout(KUBERNETES_TIMEOUT)
             .tls_certs_only(authorities)
-            .no_proxy()
             .build()
             .map_err(failed)?;
         Ok(Self {

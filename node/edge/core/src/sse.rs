@@ -7,6 +7,7 @@ use axum::response::Response;
 use http::HeaderValue;
 use http::header::{CACHE_CONTROL, CONTENT_TYPE};
 use tokio::time::{Instant, Interval, MissedTickBehavior, interval_at};
+use troupe_runtime::Ticker;
 
 use crate::headers::UNBUFFERED;
 
@@ -29,10 +30,8 @@ pub fn frame(message: &str) -> String {
 }
 
 /// Ticks when a keep-alive comment is due.
-pub fn keep_alive() -> Interval {
-    let mut interval = interval_at(Instant::now() + KEEP_ALIVE_INTERVAL, KEEP_ALIVE_INTERVAL);
-    interval.set_missed_tick_behavior(MissedTickBehavior::Delay);
-    interval
+pub fn keep_alive() -> Ticker {
+    Ticker::new(KEEP_ALIVE_INTERVAL)
 }
 
 /// A response with an event stream.

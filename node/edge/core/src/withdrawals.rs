@@ -14,6 +14,7 @@ use troupe_protocol::{
     api::{Remedy, Severity, UNCONFIRMED_NODES_HEADER, Warning, WarningScope},
     error::Code,
 };
+use troupe_runtime::Ticker;
 
 use crate::state::OUT_OF_DATE;
 use crate::{ApiError, EdgeState};
@@ -73,6 +74,7 @@ pub fn close_reason(state: &EdgeState, reason: (u16, &'static str)) -> (u16, &'s
 
 /// Ends open streams and running calls when the node becomes out of date. Runs until cancelled.
 pub async fn end_streams(state: EdgeState) {
+    let mut ticker = Ticker::new(LOOK_INTERVAL);
     loop {
         let is_out_of_date = state.cluster.is_out_of_date();
         if state.access.policy().set_out_of_date(is_out_of_date) {
@@ -81,6 +83,6 @@ pub async fn end_streams(state: EdgeState) {
                 false => tracing::info!("the node has caught up with its cluster and serves callers again"),
             }
         }
-        tokio::time::sleep(LOOK_INTERVAL).await;
+        ticker.tick().await;
     }
 }

@@ -13,11 +13,11 @@ use axum::response::Response;
 use bytes::{Bytes, BytesMut};
 use futures::stream;
 use tokio::sync::mpsc;
-use tokio::time::Interval;
 use tokio_util::sync::DropGuard;
 use troupe_calls::{Answer, Notice, NoticeFeed, StreamInSession};
 use troupe_edge::sse::{KEEP_ALIVE, frame, keep_alive, response};
 use troupe_protocol::jsonrpc::RawMessage;
+use troupe_runtime::Ticker;
 
 use crate::resumption::{Numbered, PendingCall, receive};
 
@@ -35,7 +35,7 @@ struct CallStream {
     first: Option<RawMessage>,
     /// `None` when no further notifications can arrive.
     notifications: Option<mpsc::Receiver<RawMessage>>,
-    keep_alive: Interval,
+    keep_alive: Ticker,
     /// The IDs of the events, if the client can resume the stream. Otherwise, dropping the stream drops the call.
     numbered: Option<Numbered>,
     _connected: Option<DropGuard>,
@@ -146,7 +146,7 @@ pub struct NoticeStream {
 
 struct OpenNotices {
     stream: NoticeStream,
-    keep_alive: Interval,
+    keep_alive: Ticker,
     is_over: bool,
 }
 

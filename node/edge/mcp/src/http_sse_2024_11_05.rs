@@ -20,7 +20,7 @@ use futures::stream;
 use http::{HeaderMap, Method, header};
 use serde_json::value::RawValue;
 use tokio::sync::mpsc;
-use tokio::time::{Instant, Interval, Sleep, sleep};
+use tokio::time::{Instant, Sleep, sleep};
 use tokio_util::sync::CancellationToken;
 use troupe_calls::{Answer, CallInSession, Notice, Notices, Session, SessionId, StreamInSession};
 use troupe_edge::port::FinalSlash;
@@ -28,6 +28,7 @@ use troupe_edge::sse::{KEEP_ALIVE, frame, keep_alive};
 use troupe_edge::{Caller, sse};
 use troupe_protocol::jsonrpc::{Kind, Message, RawMessage};
 use troupe_protocol::mcp::{Era, method};
+use troupe_runtime::Ticker;
 use troupe_runtime::trace;
 
 use crate::fault::Fault;
@@ -160,7 +161,7 @@ struct OpenStream {
     may_hear: Box<dyn Fn(&Notice) -> bool + Send + Sync>,
     must_end: Ending,
     too_late: Pin<Box<Sleep>>,
-    keep_alive: Interval,
+    keep_alive: Ticker,
     registered: Registered,
 }
 

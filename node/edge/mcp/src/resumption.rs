@@ -17,7 +17,6 @@ use bytes::Bytes;
 use futures::stream;
 use http::HeaderMap;
 use tokio::sync::mpsc;
-use tokio::time::Interval;
 use troupe_calls::sessions::replay::{EVENT_BYTES_MAX, NOTICES};
 use troupe_calls::{Answer, EventId, Session, SessionsHandle, StreamInSession, StreamNumber};
 use troupe_edge::sse;
@@ -25,6 +24,7 @@ use troupe_edge::sse::{KEEP_ALIVE, frame, keep_alive};
 use troupe_protocol::error::Code;
 use troupe_protocol::jsonrpc::{RawMessage, code as jsonrpc_code, edit};
 use troupe_protocol::mcp::header;
+use troupe_runtime::Ticker;
 
 use crate::Context;
 use crate::fault::Fault;
@@ -192,7 +192,7 @@ struct Resumed {
     after: EventId,
     is_over: bool,
     end: Pin<Box<dyn Future<Output = ()> + Send>>,
-    keep_alive: Interval,
+    keep_alive: Ticker,
 }
 
 /// The events of a call's stream after this event, and then new ones.

@@ -14,6 +14,7 @@ use troupe_protocol::{
         content::text_of,
     },
 };
+use troupe_runtime::clock;
 
 use super::{
     error::{Answer, Refusal},
@@ -66,7 +67,7 @@ pub async fn complete_text() -> Refusal {
 fn head(request: &ChatRequest, prompt_bytes: u64, functions: usize) -> Head {
     Head {
         id: format!("chatcmpl-{}", ulid::Ulid::generate()),
-        created: jiff::Timestamp::now().as_second(),
+        created: clock::unix_s(),
         model: request.model.clone(),
         prompt_bytes,
         functions,

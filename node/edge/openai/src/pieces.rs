@@ -6,9 +6,9 @@ use axum::{body::Body, response::Response};
 use bytes::Bytes;
 use futures::stream;
 use serde::Serialize;
-use tokio::time::Interval;
 use troupe_edge::sse;
 use troupe_protocol::conversation::ConversationEvent;
+use troupe_runtime::Ticker;
 
 use super::{
     error::{Answer, Refusal},
@@ -30,7 +30,7 @@ struct Pieces<T> {
     teller: T,
     /// Events that are not sent yet.
     ready: String,
-    keep_alive: Interval,
+    keep_alive: Ticker,
     is_over: bool,
 }
 

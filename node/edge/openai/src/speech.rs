@@ -15,6 +15,7 @@ use troupe_multimodal::speech::sound::opus::OpusFile;
 use troupe_multimodal::speech::sound::{SPOKEN_HZ, pcm};
 use troupe_multimodal::speech::{Priority, Speech, sentences};
 use troupe_protocol::{error::Code, openai::audio::SpeechRequest};
+use troupe_runtime::blocking;
 
 use super::{
     error::{Answer, Refusal},
@@ -142,7 +143,7 @@ impl Saying {
             return Ok(None);
         };
         // Encoding a long sentence would block other requests on this thread.
-        let written = tokio::task::spawn_blocking(move || {
+        let written = blocking(move || {
             let written = encoder.write(&said);
             written.map(|written| (encoder, written))
         });

@@ -48,7 +48,7 @@ impl<'a> Nodes<'a> {
     pub async fn start(sandbox: &'a Sandbox, mut listen: Option<SocketAddr>) -> Result<Self, CliError> {
         let settings = sandbox.folder().join("cluster.toml");
         fs::write(settings, SETTINGS).map_err(failed("cannot write the settings of the demo"))?;
-        let http = reqwest::Client::builder().no_proxy().build();
+        let http = troupe_client::system::http_builder().build();
         let http = http.map_err(failed("cannot create an HTTP client"))?;
         let mut cluster = Self {
             sandbox,

@@ -8,6 +8,7 @@ use troupe_config::Config;
 use troupe_edge_api::metrics::gather;
 use troupe_protocol::metric::{MetricFamily, MetricKind};
 use troupe_runtime::Deadline;
+use troupe_runtime::Ticker;
 
 use super::{cell, code_list, compare_or_write};
 use crate::tests::{Bed, tls::write_pair};
@@ -52,7 +53,7 @@ async fn node_with_all_parts(first: &Bed, folder: &Path) -> Bed {
 /// The metrics, once each has a series, which shows its labels.
 async fn with_series(bed: &Bed) -> Vec<MetricFamily> {
     let started = tokio::time::Instant::now();
-    let mut scrapes = tokio::time::interval(Duration::from_millis(20));
+    let mut scrapes = Ticker::immediate(Duration::from_millis(20));
     loop {
         scrapes.tick().await;
         let families = gather(&bed.node.state).await;

@@ -5,14 +5,15 @@ use std::path::{Path, PathBuf};
 use secrecy::{ExposeSecret, SecretString};
 use troupe_protocol::access::{KeyInfo, NewKey, Principal, Role};
 use troupe_protocol::cluster::NodeName;
+use troupe_runtime::clock;
 use troupe_store::life_cycle::PersonalData;
 use troupe_store::{RecordBatch, Store, StoreError, TypedTree, WriteError, files};
 use zeroize::Zeroizing;
 
+use super::AccessError;
 use super::state::KeyRecord;
 use super::storage::AccessTrees;
 use super::token::{Token, TokenKind};
-use super::{AccessError, now};
 
 const KEY_FILE: &str = "admin.key";
 const FIRST_KEY_NAME: &str = "admin";
@@ -183,7 +184,7 @@ async fn make_key(
     let by = Principal::node().name;
     let key = kept
         .read()?
-        .new_key(&NewKey::new(name, Role::Admin), &by, token, now())?;
+        .new_key(&NewKey::new(name, Role::Admin), &by, token, clock::now())?;
     kept.put_key(&mut batch, &key)?;
     kept.write(batch).await?;
     Ok(key)

@@ -11,14 +11,15 @@ use tokio::sync::Semaphore;
 use troupe_policy::PolicyHandle;
 use troupe_protocol::access::{KeyId, KeyInfo, NewKey, Principal, Role};
 use troupe_protocol::cluster::NodeName;
+use troupe_runtime::clock;
 use troupe_runtime::{Deadline, Mailbox, Reply};
 
+use super::AccessError;
 use super::directory::{DirectoryMessage, DirectoryTrees, Reported};
 use super::grants::GrantMessage;
 use super::storage::AccessTrees;
 use super::token::{Token, TokenHash, TokenKind};
 use super::view::AccessView;
-use super::{AccessError, now};
 
 /// How long a change may take; a durable write, with room for a slow disk.
 const WRITE_WITHIN: Duration = Duration::from_secs(10);
@@ -122,12 +123,12 @@ impl AccessHandle {
 
     /// The principal of an API key. Reads local state, in under a microsecond.
     pub fn authenticate(&self, presented: &str) -> Option<Arc<Principal>> {
-        self.view.load().authenticate_key(presented, now())
+        self.view.load().authenticate_key(presented, clock::now())
     }
 
     /// The principal of a browser session. Reads local state.
     pub fn authenticate_session(&self, presented: &str) -> Option<Principal> {
-        self.view.load().authenticate_session(presented, now())
+        self.view.load().authenticate_session(presented, clock::now())
     }
 
     /// Takes the times at which keys were last used at any node, and returns those that are later at this node.
@@ -147,7 +148,7 @@ impl AccessHandle {
 
     /// Whether a principal is still valid: its key is not revoked, its user is active, and its token has not expired. Reads local state.
     pub fn still_knows(&self, principal: &Principal) -> bool {
-        self.policy.load().is_known(principal) && !principal.has_ended(now())
+        self.policy.load().is_known(principal) && !principal.has_ended(clock::now())
     }
 
     /// All keys, the oldest first, without the keys themselves. Reads local state.

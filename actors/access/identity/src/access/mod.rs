@@ -22,6 +22,7 @@ use troupe_protocol::access::{KeyId, KeyInfo, NewKey, Principal, Role};
 use troupe_protocol::capacity::Capacity;
 use troupe_protocol::cluster::NodeName;
 use troupe_protocol::time::Timestamp;
+use troupe_runtime::clock;
 
 use troupe_policy::{Policy, PolicyHandle};
 use troupe_runtime::{Actor, ActorError, ActorPath, ChildSpec, Context, ExitReason, Mailbox, System};
@@ -111,10 +112,6 @@ pub fn actor(
         state: AccessState::default(),
     };
     Ok((handle, ChildSpec::actor(mailbox, factory)))
-}
-
-pub(crate) fn now() -> Timestamp {
-    jiff::Timestamp::now().into()
 }
 
 struct Access {
@@ -226,7 +223,7 @@ impl Access {
             let user = by.user.and_then(|id| self.state.directory().user(id));
             new.user = user.map(|user| user.name.clone());
         }
-        let mut key = self.state.new_key(&new, &by.name, token, now())?;
+        let mut key = self.state.new_key(&new, &by.name, token, clock::now())?;
         if new.for_caller && key.user.is_none() {
             key.acts_for = Some(by.acts_for.unwrap_or(self.state.key_of(by)?));
         }
@@ -292,7 +289,7 @@ impl Access {
     async fn mint_login_code(&mut self, principal: &Principal) -> Result<SecretString, AccessError> {
         let token = Token::generate(TokenKind::LoginCode)?;
         self.change(|access, batch| {
-            let (code, evicted) = access.state.new_login_code(principal, &token, now())?;
+            let (code, evicted) = access.state.new_login_code(principal, &token, clock::now())?;
             access.kept.keep_key(batch, code.key_id)?;
             access.kept.put_code(batch, &code)?;
             for hash in evicted {
@@ -309,7 +306,7 @@ impl Access {
         let token = Token::generate(TokenKind::Session)?;
         let principal = self
             .change(|access, batch| {
-                let principal = access.state.redeem(code, now())?;
+                let principal = access.state.redeem(code, clock::now())?;
                 let is_used_up = access.kept.use_up_code(batch, code)?
                     || access.kept.directory.use_up_invitation(batch, code)?;
                 if !is_used_up {
@@ -335,7 +332,7 @@ impl Access {
         principal: &Principal,
         token: &Token,
     ) -> Result<(), AccessError> {
-        let (session, outdated) = self.state.new_session(principal, token, now())?;
+        let (session, outdated) = self.state.new_session(principal, token, clock::now())?;
         if let SessionOwner::Key { key_id } = session.owner {
             self.kept.keep_key(batch, key_id)?;
         }
@@ -430,7 +427,7 @@ impl Access {
         let used = self.state.take_fresh_usage(&self.view.load());
         self.kept.write_usage(used.keys).await?;
         self.prune_former_secrets().await?;
-        let Expired { sessions, codes } = self.state.expired(&self.view.load(), now());
+        let Expired { sessions, codes } = self.state.expired(&self.view.load(), clock::now());
         let mut batch = RecordBatch::default();
         for hash in codes {
             self.kept.remove_code(&mut batch, hash);

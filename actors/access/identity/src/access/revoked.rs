@@ -8,10 +8,11 @@ use std::collections::HashSet;
 use serde::{Deserialize, Serialize};
 use troupe_policy::data_owner::{DataOwner, LocalErasure, Step, failed};
 use troupe_protocol::access::{KeyId, KeyInfo, Principal, RevokedKey, Role, UserId};
+use troupe_runtime::clock;
 use troupe_store::{Change, StoreError};
 
 use super::view::{AccessView, hash_presented};
-use super::{Access, AccessHandle, now};
+use super::{Access, AccessHandle};
 
 const KEPT_MS: i64 = 30 * 86_400_000;
 const SECRETS_MAX: usize = 1_000;
@@ -30,7 +31,7 @@ impl Access {
     pub(super) async fn note_former_secrets(&self, before: &AccessView) -> Result<(), StoreError> {
         let mut changes = Vec::new();
         for (hash, KeyInfo { id, name, user, .. }) in before.keys_missing_in(&self.view.load()) {
-            let revoked_at = now();
+            let revoked_at = clock::now();
             let key = RevokedKey {
                 name,
                 user,
@@ -47,7 +48,7 @@ impl Access {
         secrets.sort_by_key(|(_, secret)| Reverse(secret.key.revoked_at));
         let mut changes = Vec::new();
         for (newer, (hash, secret)) in secrets.into_iter().enumerate() {
-            if newer >= SECRETS_MAX || now().unix_ms() - secret.key.revoked_at.unix_ms() > KEPT_MS {
+            if newer >= SECRETS_MAX || clock::now().unix_ms() - secret.key.revoked_at.unix_ms() > KEPT_MS {
                 changes.push(Change::Remove(hash));
             }
         }

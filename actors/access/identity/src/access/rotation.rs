@@ -11,10 +11,11 @@ use secrecy::SecretString;
 use serde::{Deserialize, Serialize};
 use troupe_protocol::access::{KeyId, KeyInfo};
 use troupe_protocol::time::Timestamp;
+use troupe_runtime::clock;
 
 use super::state::KeyRecord;
 use super::token::{Token, TokenHash, TokenKind};
-use super::{Access, AccessError, AccessHandle, AccessMessage, now};
+use super::{Access, AccessError, AccessHandle, AccessMessage};
 
 /// The secret of a key before its last rotation.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -66,10 +67,10 @@ impl Access {
                 if key.grant.is_some() {
                     return Err(AccessError::OfClient { name: key.name });
                 }
-                if key.has_expired(now()) {
+                if key.has_expired(clock::now()) {
                     return Err(AccessError::Expired { name: key.name });
                 }
-                let rotated = key.rotated(&token, overlap, now());
+                let rotated = key.rotated(&token, overlap, clock::now());
                 access.kept.replace_key(batch, &rotated)?;
                 if overlap.is_zero() {
                     let (sessions, codes) = access.state.sign_ins_of(id);

@@ -13,6 +13,7 @@ use troupe_protocol::access::{
     AccessRule, NewAccessRule, Role, RuleCaller, RuleEffect, RuleId, User, UserId, UserKind,
 };
 use troupe_protocol::error::{Code, Coded};
+use troupe_runtime::clock;
 use troupe_runtime::{Root, SystemConfig, testkit};
 use troupe_store::life_cycle::LifeCycle;
 
@@ -244,7 +245,9 @@ async fn restore_key(store: &Store, name: &str) -> SecretString {
     let token = Token::generate(TokenKind::Key).unwrap();
     let new = NewKey::new(name, Role::Admin);
     let by = Principal::node().name;
-    let key = AccessState::default().new_key(&new, &by, &token, now()).unwrap();
+    let key = AccessState::default()
+        .new_key(&new, &by, &token, clock::now())
+        .unwrap();
     let keys = store.replicated::<state::KeyRecord>("keys", 1, LifeCycle::TEST);
     keys.put(&key.id.to_string(), &key).await.unwrap();
     token.into_secret()
@@ -301,7 +304,7 @@ async fn rules_go_on_applying_to_restored_keys_and_users_with_new_names() {
         groups: Vec::new(),
         claims: Vec::new(),
         accounts: Vec::new(),
-        created_at: now(),
+        created_at: clock::now(),
         created_by: "node".to_owned(),
     });
     for user in [&kept, &restored] {
@@ -314,7 +317,7 @@ async fn rules_go_on_applying_to_restored_keys_and_users_with_new_names() {
         opens_virtual_servers: Vec::new(),
         id: RuleId::from_ulid(ulid::Ulid(3)),
         definition: NewAccessRule::new(RuleEffect::Deny, callers.to_vec(), vec!["crm".to_owned()]),
-        created_at: now(),
+        created_at: clock::now(),
         created_by: "node".to_owned(),
         is_of_owner: false,
     };

@@ -7,9 +7,10 @@ use serde_json::{Map, Value};
 use sha2::{Digest, Sha256};
 use troupe_protocol::access::{Account, Principal, Role};
 use troupe_protocol::time::Timestamp;
+use troupe_runtime::clock;
 use url::Url;
 
-use super::{CLOCKS_DIFFER_MAX, IssuerSettings, TokenError, now};
+use super::{CLOCKS_DIFFER_MAX, IssuerSettings, TokenError};
 
 /// The beginning of each account's name. Names of keys contain no colon, so no account can pass for a key.
 const NAME_PREFIX: &str = "oauth:";
@@ -86,7 +87,7 @@ impl IssuerSettings {
             terms: self.terms(),
             groups: self.groups(claims)?,
             claims: self.claims_for_rules(claims)?,
-            stated_at: Some(stated_at(claims, now())),
+            stated_at: Some(stated_at(claims, clock::now())),
             subject: (subject.len() <= SUBJECT_BYTES_MAX).then(|| subject.to_owned()),
         };
         let role = self.role(claims, &name, &account)?;

@@ -40,6 +40,7 @@ use serde_json::Value;
 use tokio::sync::{Semaphore, watch};
 use troupe_protocol::access::Account;
 use troupe_protocol::error::{Code, Coded};
+use troupe_runtime::clock;
 use url::Url;
 
 pub use self::issuers::{Issuers, SignInOption};
@@ -48,7 +49,6 @@ pub use self::sign_in::{ComingBack, OwnClient, SignIn};
 
 use self::claims::{Claims, Vouched};
 use self::keys::{FetchedKeys, IssuerKeys, Keys, KeysHandle};
-use crate::access::now;
 use crate::access::token::TokenHash;
 use troupe_runtime::{ActorPath, ChildSpec, Mailbox, System};
 
@@ -268,7 +268,7 @@ impl Issuer {
         let has_ended = known
             .outcome
             .as_ref()
-            .is_ok_and(|vouched| vouched.principal.has_ended(now()));
+            .is_ok_and(|vouched| vouched.principal.has_ended(clock::now()));
         (stands && !has_ended).then(|| known.outcome.clone())
     }
 

@@ -10,13 +10,13 @@ use jsonwebtoken::decode_header;
 use serde_json::Value;
 use troupe_protocol::error::{Code, Coded};
 use troupe_protocol::time::Timestamp;
+use troupe_runtime::clock;
 use url::Url;
 
 use super::claims::{Claims, Vouched, end_of};
 use super::keys::Keys;
 use super::{
-    Basis, Introspection, Issuer, OwnClient, Provider, TokenError, github, invalid, is_jwt, issuers, now,
-    question,
+    Basis, Introspection, Issuer, OwnClient, Provider, TokenError, github, invalid, is_jwt, issuers, question,
 };
 use crate::access::token::TokenHash;
 
@@ -124,7 +124,7 @@ impl Issuer {
 
 /// When an account with an opaque token must authenticate again.
 pub(super) fn end_of_account(claims: &Claims) -> Timestamp {
-    let latest = now().plus(STREAM_AGE_MAX);
+    let latest = clock::now().plus(STREAM_AGE_MAX);
     end_of(claims).map_or(latest, |end| end.min(latest))
 }
 

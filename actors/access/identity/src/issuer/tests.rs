@@ -6,6 +6,7 @@ use jsonwebtoken::jwk::JwkSet;
 use jsonwebtoken::{Algorithm, EncodingKey, Header, encode};
 use serde_json::{Value, json};
 use troupe_protocol::access::Role;
+use troupe_runtime::clock;
 
 use super::*;
 use troupe_runtime::{Root, SystemConfig, testkit};
@@ -110,7 +111,7 @@ impl Server {
     fn claims(&self) -> Value {
         json!({
             "iss": self.issuer, "sub": "u1", "aud": CLUSTER, "email": "ada@example.org",
-            "exp": now().unix_ms() / 1_000 + 3_600,
+            "exp": clock::now().unix_ms() / 1_000 + 3_600,
         })
     }
 
@@ -181,7 +182,7 @@ async fn foreign_and_expired_tokens_are_refused() {
     let (signer, stranger) = (Signer::new("one"), Signer::new("one"));
     let server = Server::start(&[&signer]).await;
     let issuer = known_to(server.settings()).await;
-    let now_s = now().unix_ms() / 1_000;
+    let now_s = clock::now().unix_ms() / 1_000;
     let good = signer.sign(&server.claims());
     let body = good.split('.').nth(1).unwrap();
     let mut tokens = vec![

@@ -29,6 +29,7 @@ use troupe_protocol::access::{Principal, Role};
 use troupe_protocol::call_approval::{ApprovalId, CallApproval, CallApprovalDecision};
 use troupe_protocol::server::ServerName;
 use troupe_runtime::Deadline;
+use troupe_runtime::clock;
 use troupe_store::life_cycle::{Audit, LifeCycle, PersonalData, Restore};
 use troupe_store::replicated::WRITE_WITHIN;
 use troupe_store::{RecordBatch, ReplicatedTree, Store, StoreError, TreeFeed, Versioned, WriteError};
@@ -39,7 +40,7 @@ pub use waiting::{Grant, Question, wait_deadline};
 
 use crate::audit::{AuditHandle, NewAuditEvent};
 use crate::guards::GuardsHandle;
-use crate::{Policy, PolicyHandle, now};
+use crate::{Policy, PolicyHandle};
 use record::{ApprovalRecord, Voter};
 
 const TREE: &str = "approvals";
@@ -110,7 +111,7 @@ impl ApprovalsHandle {
     /// # Errors
     /// When the store cannot read them.
     pub fn list(&self, viewer: Approver<'_>) -> Result<Vec<CallApproval>, ApprovalError> {
-        let (policy, now) = (self.context.policy.load(), now());
+        let (policy, now) = (self.context.policy.load(), clock::now());
         let mut visible = Vec::new();
         for record in self.context.records.scan_prefix("") {
             let (_, record) = record?;
@@ -162,7 +163,7 @@ impl ApprovalsHandle {
         self.context.records.linearize(deadline).await?;
         let (key, record) = self.find(id)?.ok_or(ApprovalError::NotFound(id))?;
         let policy = self.context.policy.load_full();
-        let seen = record.current(&policy, now());
+        let seen = record.current(&policy, clock::now());
         let seen = seen.and_then(|record| seen_by(&policy, by, &record));
         seen.ok_or(ApprovalError::NotFound(id))?;
         let name = self.name_of(by.principal);
@@ -191,7 +192,7 @@ impl ApprovalsHandle {
     fn current(&self, key: &str, policy: &Policy) -> Result<Option<Versioned<ApprovalRecord>>, StoreError> {
         let known = self.context.records.get_versioned(key)?;
         Ok(known.and_then(|Versioned { value, version }| {
-            let value = value.current(policy, now())?;
+            let value = value.current(policy, clock::now())?;
             Some(Versioned { value, version })
         }))
     }
@@ -210,7 +211,7 @@ impl ApprovalsHandle {
             let known = self.current(key, &policy)?;
             let known = known.filter(|known| known.value.approval.id == id);
             let Versioned { value, version } = known.ok_or(ApprovalError::NotFound(id))?;
-            let decided = value.decided(decision, voter, by, &policy, now())?;
+            let decided = value.decided(decision, voter, by, &policy, clock::now())?;
             let mut batch = RecordBatch::default();
             self.context.records.guard_into(&mut batch, key, Some(version));
             self.context.records.put_into(&mut batch, key, &decided)?;

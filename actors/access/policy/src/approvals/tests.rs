@@ -14,6 +14,7 @@ use troupe_protocol::access::{
 use troupe_protocol::mcp::method;
 use troupe_protocol::server::ServerName;
 use troupe_protocol::time::Timestamp;
+use troupe_runtime::clock;
 use troupe_runtime::{ActorPath, System, SystemConfig};
 use troupe_secrets::vault::{self, KeySource, VaultKey};
 use troupe_store::replicated::testkit::{join, part};
@@ -319,10 +320,10 @@ async fn an_approval_of_release_0_2_counts_for_its_rule() {
     bed.set_rules(&rules);
     let (params, id, identity) = (deletion(1), ApprovalId::from_ulid(Ulid(1)), bed.ada.identity());
     let call = bed.call(&CallSource::Mcp, &params);
-    let expires_at = Timestamp::from_unix_ms(now().unix_ms() + 600_000);
+    let expires_at = Timestamp::from_unix_ms(clock::now().unix_ms() + 600_000);
     let stored = json!({ "identity": identity, "approval": {
         "id": id, "state": "approved", "caller": "ada", "server": "crm", "tool": "delete_customer",
-        "arguments": { "id": 1 }, "rule": rules[0].id, "asked_at": now(), "expires_at": expires_at, "decided_by": "lead",
+        "arguments": { "id": 1 }, "rule": rules[0].id, "asked_at": clock::now(), "expires_at": expires_at, "decided_by": "lead",
     } });
     let key = AskedCall::new(&identity, &call).unwrap().key(rules[0].id);
     let (mut batch, stored) = (RecordBatch::default(), serde_json::from_value(stored).unwrap());

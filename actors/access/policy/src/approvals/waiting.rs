@@ -9,12 +9,13 @@ use troupe_protocol::call_approval::{ApprovalId, CallApproval, CallApprovalDecis
 use troupe_protocol::call_record::{Decider, DeciderKind};
 use troupe_protocol::error::Code;
 use troupe_protocol::time::Timestamp;
+use troupe_runtime::clock;
 use troupe_runtime::{Deadline, boxed_future};
 use troupe_store::{RecordBatch, Versioned, WriteError};
 
 use super::form::FormAnswer;
 use super::record::{ApprovalRecord, AskedCall, Voter};
-use super::{ATTEMPTS_MAX, ApprovalError, ApprovalsHandle, action, in_words, now};
+use super::{ATTEMPTS_MAX, ApprovalError, ApprovalsHandle, action, in_words};
 use crate::audit::NewAuditEvent;
 use crate::{ApprovalNeeded, Approved, CallContext, CallSource, Policy};
 
@@ -72,7 +73,7 @@ impl Question {
 
     /// A time by which the request has expired, unless it is decided or extended.
     pub fn expired_by(&self) -> Deadline {
-        let left_ms = self.known.value.approval.expires_at.unix_ms() - now().unix_ms();
+        let left_ms = self.known.value.approval.expires_at.unix_ms() - clock::now().unix_ms();
         Deadline::within(Duration::from_millis(u64::try_from(left_ms).unwrap_or(0)) + EXPIRY_MARGIN)
     }
 
@@ -151,7 +152,7 @@ impl ApprovalsHandle {
         }
         let is_shared = |record: &ApprovalRecord| record.rules.iter().any(|rule| needed.rules.contains(rule));
         for attempt in 0..ATTEMPTS_MAX {
-            let now = now();
+            let now = clock::now();
             let (key, version, record, mut batch) = match self.record_of(&call, &policy, is_shared)? {
                 Some((key, known)) => match known.value.extended(&needed.rules, &policy, now) {
                     Some(record) => (key, Some(known.version), record, RecordBatch::default()),
@@ -203,7 +204,7 @@ impl ApprovalsHandle {
         for record in self.context.records.scan_versioned("") {
             let (key, Versioned { value, version }) = record?;
             if call.has_record(&key, &value)
-                && let Some(value) = value.current(policy, now()).filter(&is_wanted)
+                && let Some(value) = value.current(policy, clock::now()).filter(&is_wanted)
             {
                 return Ok(Some((key, Versioned { value, version })));
             }
@@ -410,7 +411,10 @@ impl ApprovalsHandle {
     /// When the write fails or its outcome is unknown.
     pub async fn use_up(&self, question: &Question) -> Result<Option<Grant>, ApprovalError> {
         let record = &question.known.value;
-        if question.is_used || record.approval.state != CallApprovalState::Approved || record.is_over(now()) {
+        if question.is_used
+            || record.approval.state != CallApprovalState::Approved
+            || record.is_over(clock::now())
+        {
             return Ok(None);
         }
         let mut batch = RecordBatch::default();
@@ -438,7 +442,7 @@ impl ApprovalsHandle {
         let policy = self.context.policy.load();
         let current = self
             .find(id)?
-            .and_then(|(_, record)| record.current(&policy, now()));
+            .and_then(|(_, record)| record.current(&policy, clock::now()));
         current.map(drop).ok_or(ApprovalError::Gone(id))
     }
 

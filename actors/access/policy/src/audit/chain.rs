@@ -6,6 +6,7 @@ use std::time::Duration;
 use troupe_cluster::ClusterHandle;
 use troupe_protocol::access::{AuditEvent, AuditId};
 use troupe_runtime::Deadline;
+use troupe_runtime::clock;
 use troupe_store::life_cycle::{Audit, LifeCycle, PersonalData, Restore};
 use troupe_store::replicated::{Addition, WRITE_WITHIN};
 use troupe_store::{RecordBatch, ReplicatedTree, Store, StoreError, WriteError};
@@ -158,7 +159,7 @@ impl Chain {
 
     /// On the leader: removes records beyond the maximum age, and moves the anchor past them.
     pub(super) async fn remove_old(&self) -> Result<(), WriteError> {
-        let now_ms = u64::try_from(jiff::Timestamp::now().as_millisecond()).unwrap_or(0);
+        let now_ms = u64::try_from(clock::unix_ms()).unwrap_or(0);
         let oldest_ms = now_ms.saturating_sub(self.age_max.as_millis() as u64);
         let end = Ulid::from_parts(oldest_ms, 0).to_string();
         let old = move || {

@@ -5,10 +5,10 @@ use troupe_protocol::access::{AuditEvent, AuditPerson, KeyId, LinkedAccount, Use
 use troupe_protocol::error::Coded;
 use troupe_protocol::time::Timestamp;
 use troupe_runtime::Deadline;
+use troupe_runtime::try_blocking;
 use troupe_store::replicated::WRITE_WITHIN;
 use troupe_store::{RecordBatch, StoreError, WriteError};
 
-use super::messages::look_up;
 use super::record::{ChainRecord, Entry};
 use super::{AuditError, AuditHandle, Chain};
 use crate::erasure::{Erasure, Sighting};
@@ -73,7 +73,7 @@ impl AuditHandle {
     /// When the store fails.
     pub async fn past_users(&self) -> Result<PastUsers, AuditError> {
         let chain = self.chain().clone();
-        look_up(move || {
+        try_blocking(move || {
             let mut past = PastUsers::default();
             for record in chain.records.scan_prefix("") {
                 for event in record?.1.into_events() {
@@ -95,7 +95,7 @@ impl AuditHandle {
         let chain = self.chain().clone();
         let erasure = erasure.clone();
         let store = chain.store.clone();
-        let (batches, entries) = look_up(move || Ok(chain.erasing(&erasure)?)).await?;
+        let (batches, entries) = try_blocking(move || Ok(chain.erasing(&erasure)?)).await?;
         for batch in batches {
             let written = store.write_whole(batch).await;
             written.map_err(|error: WriteError| AuditError::Write {
@@ -113,7 +113,7 @@ impl AuditHandle {
     pub async fn erase_here(&self, erasure: &Erasure) -> Result<(), AuditError> {
         self.flush(Deadline::within(WRITE_WITHIN)).await?;
         let (tree, erasure) = (self.tree.clone(), erasure.clone());
-        let changed = look_up(move || {
+        let changed = try_blocking(move || {
             let mut changed: Vec<AuditEvent> = Vec::new();
             for record in tree.scan_prefix("") {
                 let (_, event) = record?;

@@ -1,6 +1,7 @@
 //! What can go wrong when audit events are read.
 
 use thiserror::Error;
+use tokio::task::JoinError;
 use troupe_protocol::error::{Code, Coded};
 use troupe_runtime::AskError;
 use troupe_store::StoreError;
@@ -26,6 +27,14 @@ pub enum AuditError {
     /// The cluster did not take the entries with a pseudonym.
     #[error("cannot write audit entries: {reason}")]
     Write { code: Code, reason: String },
+}
+
+impl From<JoinError> for AuditError {
+    fn from(error: JoinError) -> Self {
+        Self::LookUp {
+            reason: error.to_string(),
+        }
+    }
 }
 
 impl Coded for AuditError {

@@ -11,6 +11,9 @@ use troupe_protocol::access::{
 };
 use troupe_protocol::text::shortened;
 use troupe_protocol::time::Timestamp;
+use troupe_runtime::Tick;
+use troupe_runtime::clock;
+use troupe_runtime::try_blocking;
 use troupe_runtime::{Deadline, Mailbox, Reply, trace};
 use troupe_store::{StoreError, TypedTree};
 use ulid::Ulid;
@@ -46,7 +49,7 @@ pub enum AuditMessage {
     /// Whether the chain has taken an event, from the actor itself.
     Appended(AuditId, bool),
     /// Report the refusals of the period, and remove old entries.
-    EndPeriod,
+    EndPeriod(Tick),
     /// The outcome of a write, from the actor itself.
     Written(Result<(), StoreError>),
     /// Reply once all earlier events are written.
@@ -253,7 +256,7 @@ impl AuditHandle {
     /// The event with the current time and trace, and with its users.
     pub(super) fn completed(&self, new: NewAuditEvent) -> AuditEvent {
         let principal = new.principal.clone();
-        let mut event = new.at(jiff::Timestamp::now().into());
+        let mut event = new.at(clock::now());
         let Some(policy) = self.policy.get() else {
             return event;
         };
@@ -294,7 +297,7 @@ impl AuditHandle {
         let keys = keys.unwrap_or_default();
         let person = query.person.as_deref().and_then(|name| self.id_of(name));
         let chain = self.chain().clone();
-        look_up(move || query::list(&tree, &chain, &query, &keys, person, total)).await
+        try_blocking(move || query::list(&tree, &chain, &query, &keys, person, total)).await
     }
 
     /// Checks this node's copy of the chain, and that a record has the digest `contains`.
@@ -303,7 +306,7 @@ impl AuditHandle {
     /// When the store fails.
     pub async fn verify(&self, contains: Option<String>) -> Result<AuditVerification, AuditError> {
         let chain = self.chain().clone();
-        look_up(move || Ok(chain.verify(contains.as_deref())?)).await
+        try_blocking(move || Ok(chain.verify(contains.as_deref())?)).await
     }
 
     /// Names of the user's keys.
@@ -340,13 +343,4 @@ impl AuditHandle {
     pub fn lost(&self) -> u64 {
         self.counters.lost()
     }
-}
-
-pub(super) async fn look_up<T: Send + 'static>(
-    read: impl FnOnce() -> Result<T, AuditError> + Send + 'static,
-) -> Result<T, AuditError> {
-    let read = tokio::task::spawn_blocking(read).await;
-    read.map_err(|failure| AuditError::LookUp {
-        reason: failure.to_string(),
-    })?
 }

@@ -24,6 +24,7 @@ use serde_json::json;
 use troupe_cluster::ClusterHandle;
 use troupe_protocol::access::AuditEvent;
 use troupe_protocol::text::counted;
+use troupe_runtime::clock;
 use troupe_store::life_cycle::PersonalData;
 
 use troupe_runtime::{
@@ -136,7 +137,7 @@ impl Actor for Audit {
     const KIND: &'static str = "audit";
 
     async fn started(&mut self, ctx: &Context<Self>) -> Result<(), ActorError> {
-        let _timer = ctx.send_after(PERIOD, AuditMessage::EndPeriod);
+        ctx.every(PERIOD, AuditMessage::EndPeriod);
         self.state = AuditState::restore(self.state.events_max(), &self.tree)?;
         self.counters.set_kept(self.state.kept());
         Ok(())
@@ -151,7 +152,7 @@ impl Actor for Audit {
             }
             AuditMessage::Append(event) => self.append(*event, ctx),
             AuditMessage::Appended(id, succeeded) => self.state.appended(id, succeeded),
-            AuditMessage::EndPeriod => self.end_period(ctx),
+            AuditMessage::EndPeriod(_tick) => self.end_period(ctx),
             AuditMessage::Written(outcome) => {
                 let written = self.state.written(outcome.is_ok());
                 match outcome {
@@ -211,7 +212,6 @@ impl Audit {
                 tracing::warn!(%error, "cannot remove old audit entries");
             }
         });
-        let _timer = ctx.send_after(PERIOD, AuditMessage::EndPeriod);
     }
 
     /// Writes the events of another node that are not here.
@@ -261,7 +261,7 @@ async fn write(
 /// When the store cannot be written.
 pub async fn record_offline(store: &Store, event: NewAuditEvent) -> Result<(), AuditError> {
     let tree = store.tree::<AuditEvent>(AUDIT_TREE, AUDIT_SCHEMA, PersonalData::ErasedByOwner)?;
-    let event = event.at(jiff::Timestamp::now().into());
+    let event = event.at(clock::now());
     Ok(tree.put(&event.id.to_string(), &event).await?)
 }
 

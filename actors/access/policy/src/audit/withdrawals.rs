@@ -6,9 +6,9 @@ use std::time::Duration;
 use troupe_protocol::access::{AuditEvent, KeyId, UserId};
 use troupe_protocol::time::Timestamp;
 use troupe_runtime::Deadline;
+use troupe_runtime::try_blocking;
 use troupe_store::replicated::WRITE_WITHIN;
 
-use super::messages::look_up;
 use super::record::ChainHead;
 use super::restore::BY_RESTORE;
 use super::{AuditError, AuditHandle};
@@ -99,7 +99,7 @@ impl AuditHandle {
     ) -> Result<Withdrawals, AuditError> {
         self.flush(Deadline::within(WRITE_WITHIN)).await?;
         let chain = self.chain().clone();
-        look_up(move || {
+        try_blocking(move || {
             let mut recent = HashMap::new();
             let mut reaches_back = false;
             for record in chain.records.scan_prefix("") {

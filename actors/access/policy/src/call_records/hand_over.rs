@@ -10,6 +10,8 @@ use std::sync::Arc;
 use futures::future::join_all;
 use troupe_protocol::call_record::{CallRecord, CallRecordId, CallRecordPage, CallRecordQuery};
 use troupe_protocol::id::NodeId;
+use troupe_runtime::blocking;
+use troupe_runtime::clock;
 use ulid::Ulid;
 
 use super::shared::RecordsContext;
@@ -74,7 +76,7 @@ impl RecordsContext {
     /// Writes records, newest first, into a file of their own.
     async fn write_history(&self, folder: NodeId, records: Vec<CallRecord>) -> Result<(), CallRecordError> {
         let segments = Arc::clone(&self.segments);
-        let written = tokio::task::spawn_blocking(move || -> io::Result<()> {
+        let written = blocking(move || -> io::Result<()> {
             let (Some(newest), Some(oldest)) = (records.first(), records.last()) else {
                 return Ok(());
             };
@@ -85,7 +87,7 @@ impl RecordsContext {
             }
             let mut segments = segments.lock();
             segments.add_file(folder, oldest.id, newest.id, &lines)?;
-            segments.prune(jiff::Timestamp::now().as_millisecond())
+            segments.prune(clock::unix_ms())
         });
         let written = written.await.map_err(|_| CallRecordError::Files {
             reason: "the node is stopping".to_owned(),

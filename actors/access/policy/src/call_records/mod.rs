@@ -48,6 +48,8 @@ use troupe_protocol::call_record::{CallRecordId, CallRecordPage, CallRecordQuery
 use troupe_protocol::cluster::Generation;
 use troupe_protocol::id::NodeId;
 use troupe_protocol::time::Timestamp;
+use troupe_runtime::blocking;
+use troupe_runtime::clock;
 use ulid::Ulid;
 
 pub use arguments::{ArgumentPolicy, HashKey};
@@ -175,11 +177,8 @@ impl CallRecordsHandle {
     /// # Errors
     /// When the disk fails.
     pub async fn sweep(&self) -> Result<(), CallRecordError> {
-        let (segments, now_ms) = (
-            Arc::clone(&self.context.segments),
-            jiff::Timestamp::now().as_millisecond(),
-        );
-        let pruned = tokio::task::spawn_blocking(move || segments.lock().prune(now_ms)).await;
+        let (segments, now_ms) = (Arc::clone(&self.context.segments), clock::unix_ms());
+        let pruned = blocking(move || segments.lock().prune(now_ms)).await;
         Ok(pruned.map_err(std::io::Error::other)??)
     }
 
@@ -240,7 +239,7 @@ impl CallRecordsHandle {
     pub async fn erase(&self, erasure: Erasure) -> Result<(), CallRecordError> {
         self.context.write().await;
         let context = Arc::clone(&self.context);
-        let erased = tokio::task::spawn_blocking(move || {
+        let erased = blocking(move || {
             erase::erase_files(&context.segments, &erasure)?;
             context.notes.lock().erase(&erasure)
         });

@@ -14,6 +14,7 @@ use serde_json::value::RawValue;
 use troupe_protocol::call_record::{CallRecord, CallRecordId};
 use troupe_protocol::cluster::Generation;
 use troupe_protocol::id::{CorrelationId, NodeId};
+use troupe_runtime::clock;
 use troupe_store::files;
 use ulid::Ulid;
 
@@ -175,7 +176,7 @@ impl Notes {
     pub fn save(&mut self) {
         let mut changed = Vec::new();
         for sheet in self.own_sheets().filter(|sheet| sheet.is_changed) {
-            sheet.head.version_ms = now_ms().max(sheet.head.version_ms + 1);
+            sheet.head.version_ms = clock::unix_ms().max(sheet.head.version_ms + 1);
             sheet.is_changed = false;
             sheet.keeper = None;
             changed.push(sheet.head.id);
@@ -293,14 +294,10 @@ impl Notes {
     }
 
     fn oldest_ms(&self) -> i64 {
-        now_ms().saturating_sub(i64::try_from(self.age_max.as_millis()).unwrap_or(i64::MAX))
+        clock::unix_ms().saturating_sub(i64::try_from(self.age_max.as_millis()).unwrap_or(i64::MAX))
     }
 
     fn path(&self, id: CallRecordId) -> PathBuf {
         self.folder.join(format!("{id}.json"))
     }
-}
-
-fn now_ms() -> i64 {
-    jiff::Timestamp::now().as_millisecond()
 }

@@ -18,6 +18,8 @@ use troupe_protocol::cluster::Generation;
 use troupe_protocol::error::Code;
 use troupe_protocol::id::NodeId;
 use troupe_runtime::Deadline;
+use troupe_runtime::blocking;
+use troupe_runtime::clock;
 use ulid::Ulid;
 
 use super::arguments::{ArgumentPolicy, HashKey};
@@ -141,7 +143,7 @@ impl RecordsContext {
         let last_id = Arc::clone(&self.writing).lock_owned().await;
         let context = Arc::clone(self);
         // It fails only while the node is stopping.
-        let _ = tokio::task::spawn_blocking(move || context.write_waiting(last_id)).await;
+        let _ = blocking(move || context.write_waiting(last_id)).await;
     }
 
     /// Takes the calls that have ended, and returns them with rising IDs for their positions. The notes are written first, so that
@@ -211,10 +213,7 @@ impl RecordsContext {
                 self.lost.fetch_add(lost, Ordering::Relaxed);
             }
         }
-        let pruned = self
-            .segments
-            .lock()
-            .prune(jiff::Timestamp::now().as_millisecond());
+        let pruned = self.segments.lock().prune(clock::unix_ms());
         if let Err(error) = pruned {
             tracing::warn!(%error, "cannot delete old call records yet");
         }
@@ -301,10 +300,10 @@ impl RecordsContext {
                 let first = first.parse::<CallRecordId>();
                 let first = first.map_err(|error| invalid(error.to_string()))?;
                 let segments = Arc::clone(&self.segments);
-                let kept = tokio::task::spawn_blocking(move || {
+                let kept = blocking(move || {
                     let mut segments = segments.lock();
                     segments.append(node, first, lines.as_bytes())?;
-                    segments.prune(jiff::Timestamp::now().as_millisecond())
+                    segments.prune(clock::unix_ms())
                 });
                 let kept = kept.await.map_err(|_| ServiceError::stopping())?;
                 kept.map_err(|error| ServiceError::from(&CallRecordError::from(error)))?;
@@ -377,7 +376,7 @@ impl RecordsContext {
         self.write().await;
         let limit = super::limit_of(query)?;
         let (segments, query) = (Arc::clone(&self.segments), query.clone());
-        let found = tokio::task::spawn_blocking(move || {
+        let found = blocking(move || {
             let by_node = segments.lock().newest_first();
             let pages = by_node.values().map(|files| search::find(files, &query, limit));
             search::merge(pages.collect(), limit)

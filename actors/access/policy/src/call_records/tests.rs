@@ -8,6 +8,7 @@ use troupe_protocol::error::Code;
 use troupe_protocol::id::CorrelationId;
 use troupe_protocol::server::ServerName;
 use troupe_protocol::time::Timestamp;
+use troupe_runtime::clock;
 use troupe_runtime::{Root, SystemConfig, testkit};
 
 use super::*;
@@ -108,7 +109,7 @@ fn call(who: &str, name: &str, outcome: CallOutcome) -> FinishedCall {
         cause: crate::CallCause::default(),
         interrupted_by: None,
         correlation_id: None,
-        began_at: jiff::Timestamp::now().into(),
+        began_at: clock::now(),
         duration: Duration::from_micros(1_500),
         outcome,
     }
@@ -182,7 +183,7 @@ async fn every_node_finds_the_calls_of_all_by_what_was_asked_for() {
     assert_eq!(record.node, bed.net.node(1).node_id());
     let masked = serde_json::json!({ "id": 7, "password": "[masked]" });
     assert_eq!(record.arguments, Some(masked));
-    let now = jiff::Timestamp::now().as_millisecond();
+    let now = clock::unix_ms();
     let later = query(|query| query.since = Some(Timestamp::from_unix_ms(now + 60_000)));
     assert!(bed.find(0, later).await.is_empty());
     let too_many = query(|query| query.limit = Some(501));

@@ -11,6 +11,7 @@ use troupe_protocol::cluster::{Generation, MemberState};
 use troupe_protocol::error::Code;
 use troupe_protocol::id::NodeId;
 use troupe_runtime::Deadline;
+use troupe_runtime::blocking;
 
 use super::CallRecordError;
 use super::line::write_line;
@@ -72,7 +73,7 @@ impl RecordsContext {
         work: impl FnOnce(&mut Notes) -> T + Send + 'static,
     ) -> Result<T, CallRecordError> {
         let notes = Arc::clone(&self.notes);
-        let done = tokio::task::spawn_blocking(move || work(&mut notes.lock()));
+        let done = blocking(move || work(&mut notes.lock()));
         done.await.map_err(|_| CallRecordError::Files {
             reason: "the node is stopping".to_owned(),
         })

@@ -310,6 +310,7 @@ impl DurationCounts {
 mod tests {
     #![allow(clippy::unwrap_used)]
     use troupe_protocol::server::ServerName;
+    use troupe_runtime::clock;
 
     use super::*;
     use crate::call::recorder::CallSource;
@@ -330,7 +331,7 @@ mod tests {
             cause: crate::CallCause::default(),
             interrupted_by: None,
             correlation_id: None,
-            began_at: jiff::Timestamp::now().into(),
+            began_at: clock::now(),
             duration: Duration::from_millis(3),
             outcome,
         }

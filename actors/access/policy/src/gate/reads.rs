@@ -4,11 +4,11 @@ use troupe_outbound::UpstreamError;
 use troupe_protocol::access::{EarlierRead, Principal};
 use troupe_protocol::error::Coded;
 use troupe_runtime::boxed_future;
+use troupe_runtime::clock;
 use troupe_store::WriteError;
 
 use super::CallGate;
 use crate::call::CallContext;
-use crate::now;
 use crate::read_marks::ReadMarks;
 use crate::rules::action::{Action, Arguments};
 
@@ -39,7 +39,7 @@ impl CallGate {
         if !self.depends_on_marks(request) {
             return Ok(None);
         }
-        let reads = marks.of(request.principal, now()).await.map_err(|error| {
+        let reads = marks.of(request.principal, clock::now()).await.map_err(|error| {
             self.record_refusal(request, None, error.code(), Vec::new(), None);
             not_sent(request, &error)
         })?;
@@ -113,7 +113,7 @@ impl CallGate {
             Ok(Action::Tool { name, .. }) => Some(name),
             Ok(Action::Read) | Err(_) => None,
         };
-        let read = EarlierRead::new(request.server, tool, now())?;
+        let read = EarlierRead::new(request.server, tool, clock::now())?;
         self.policy.get()?.load().depends_on(&read).then_some(read)
     }
 }

@@ -8,6 +8,7 @@ use troupe_protocol::access::RuleId;
 use troupe_protocol::call_record::Decider;
 use troupe_protocol::error::Code;
 use troupe_protocol::mcp::method;
+use troupe_runtime::clock;
 
 use super::meter::CallMeter;
 use super::permit::OpenRecord;
@@ -90,7 +91,7 @@ impl CallGate {
             cause: CallCause::default(),
             interrupted_by: None,
             correlation_id: troupe_runtime::trace::current().map(|context| context.correlation_id),
-            began_at: jiff::Timestamp::now().into(),
+            began_at: clock::now(),
             duration: Duration::ZERO,
             outcome: CallOutcome::Abandoned,
         })

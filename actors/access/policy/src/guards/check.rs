@@ -12,6 +12,8 @@ use troupe_protocol::jsonrpc::RawReply;
 use troupe_protocol::jsonrpc::edit::{self, ObjectEdits};
 use troupe_protocol::limits::WhenUnavailable;
 use troupe_protocol::mcp::{Era, ListKind, method};
+use troupe_runtime::blocking;
+use troupe_runtime::clock;
 use troupe_runtime::{Deadline, boxed_future};
 use troupe_secrets::sensitive::{Found, Masker, Purpose};
 
@@ -248,7 +250,7 @@ impl GuardsHandle {
         let is_result = part.place == GuardPlace::Results;
         let event = Event {
             kind: if is_result { "call.result" } else { "call.request" },
-            timestamp: jiff::Timestamp::now().to_string(),
+            timestamp: clock::precise().to_string(),
             data: CallSeen {
                 server: request.server.as_str(),
                 method: request.method,
@@ -336,7 +338,7 @@ impl GuardsHandle {
             };
             let event = Event {
                 kind: "approval.pending",
-                timestamp: jiff::Timestamp::now().to_string(),
+                timestamp: clock::precise().to_string(),
                 data: approval,
             };
             match webhook::ask(webhook, &self.context.vault, &event, deadline).await {
@@ -524,7 +526,7 @@ async fn look_through(text: &str, guard: &Guard, part: &Part<'_>) -> Option<Foun
         return Some(look(text));
     }
     let text = text.to_owned();
-    tokio::task::spawn_blocking(move || look(&text)).await.ok()
+    blocking(move || look(&text)).await.ok()
 }
 
 fn with_arguments(params: &RawValue, arguments: &RawValue) -> Option<Box<RawValue>> {

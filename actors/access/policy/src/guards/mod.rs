@@ -31,6 +31,7 @@ use std::sync::{Arc, OnceLock};
 use arc_swap::ArcSwap;
 use serde_json::json;
 use troupe_protocol::server::ServerName;
+use troupe_runtime::clock;
 
 pub use change_notice::{CHANGED_KEY, with_notice};
 pub use check::Checked;
@@ -219,7 +220,7 @@ impl GuardsContext {
                     // Another node has stored a first list with tools.
                     None if !is_first_list && **definition == definitions::Definition::none() => continue,
                     None if holds_new && !is_first_list => {
-                        ToolRecord::new(&seen.server, tool, (*definition).clone()).held(crate::now())
+                        ToolRecord::new(&seen.server, tool, (*definition).clone()).held(clock::now())
                     }
                     None => ToolRecord::new(&seen.server, tool, (*definition).clone()),
                     Some(record) => {
@@ -228,7 +229,7 @@ impl GuardsContext {
                         if is_known || record.digests().contains(&definition.digest) {
                             continue;
                         }
-                        let seen_at = jiff::Timestamp::now().into();
+                        let seen_at = clock::now();
                         ToolRecord {
                             changed: Some(((*definition).clone(), seen_at)),
                             ..record

@@ -14,6 +14,7 @@ use troupe_outbound::http_client::{body_of, for_address, in_words};
 use troupe_protocol::access::{SecretName, SecretTemplate};
 use troupe_protocol::guard::GuardWebhook;
 use troupe_runtime::Deadline;
+use troupe_runtime::clock;
 use troupe_secrets::vault::VaultHandle;
 use ulid::Ulid;
 use url::Url;
@@ -102,7 +103,7 @@ pub async fn webhook_request(
     body: String,
     deadline: Deadline,
 ) -> Result<reqwest::RequestBuilder, String> {
-    let timestamp = jiff::Timestamp::now().as_second().to_string();
+    let timestamp = clock::unix_s().to_string();
     let mut request = for_address(&url)?.post(url);
     if let Some(secret) = secret {
         let secret = vault.resolve(&SecretTemplate::of_secret(secret), deadline).await;

@@ -18,12 +18,13 @@ use troupe_protocol::error::Coded;
 use troupe_protocol::long_call::{LongCallId, LongCallState};
 use troupe_protocol::server::ServerName;
 use troupe_protocol::time::Timestamp;
+use troupe_runtime::clock;
 use troupe_store::{RecordBatch, WriteError};
 use ulid::Ulid;
 
 use super::presence::{Caller, Here};
 use super::record::{KeptCall, KeptResult, Outdated, Stage};
-use super::{CALLS_MAX, KeptContext, KeptError, KeptHandle, RESULT_BYTES_MAX, now};
+use super::{CALLS_MAX, KeptContext, KeptError, KeptHandle, RESULT_BYTES_MAX};
 use crate::call::{CallContext, canonical};
 
 /// A client's repeated call can overtake the cancellation of its first one by this time.
@@ -110,8 +111,12 @@ impl KeptHandle {
         let withdraw = |call: &mut KeptCall| {
             let applies = call.needs_runner() && call.approval().is_none();
             if applies {
-                call.end(LongCallState::Cancelled, now(), self.context.settings.kept_for);
-                call.deliver(now());
+                call.end(
+                    LongCallState::Cancelled,
+                    clock::now(),
+                    self.context.settings.kept_for,
+                );
+                call.deliver(clock::now());
             }
             applies
         };
@@ -202,7 +207,7 @@ impl KeptContext {
     ) -> (String, KeptCall) {
         let policy = self.policy.load();
         let caller = policy.caller(request.principal);
-        let (identity, began_at) = (caller.identity(), now());
+        let (identity, began_at) = (caller.identity(), clock::now());
         let call = KeptCall {
             id,
             server: request.server.clone(),
@@ -277,7 +282,7 @@ impl KeptContext {
             if changed.contains(&call.id) {
                 call.note_change();
             }
-            let outdated = call.outdated(now());
+            let outdated = call.outdated(clock::now());
             if outdated.is_none() || !is_read_only {
                 let mut waiter = self.waiter(call.id, None);
                 waiter.outdated = outdated;
@@ -332,7 +337,7 @@ impl KeptContext {
         let (mut results, mut bytes) = (0, 0);
         for record in self.index.scan(&format!("unread/{identity}/")) {
             let record = record?;
-            if !record.is_expired(now()) {
+            if !record.is_expired(clock::now()) {
                 results += 1;
                 bytes += record.bytes.unwrap_or(0);
             }

@@ -20,10 +20,11 @@ use troupe_protocol::cluster::ClusterFormat;
 use troupe_protocol::long_call::{LongCallId, LongCallState};
 use troupe_protocol::server::ServerName;
 use troupe_protocol::time::Timestamp;
+use troupe_runtime::clock;
 use troupe_store::{StoreError, TreeChange, TreeFeed};
 
 use super::record::{CURRENT_FOR, KeptCall, KeptResult, Stage};
-use super::{KeptContext, KeptHandle, now};
+use super::{KeptContext, KeptHandle};
 
 /// Asks a node which of these calls have a mark that it has not written yet.
 const RPC: Rpc<Vec<LongCallId>, Vec<LongCallId>> = Rpc::new("long_call_changes");
@@ -154,7 +155,7 @@ impl KeptHandle {
                 };
                 for (id, call) in of_callers.into_iter().flatten() {
                     let new_name = context.new_name(name, call.server_registered_at);
-                    let is_current = call.current_until.is_none_or(|until| now() <= until);
+                    let is_current = call.current_until.is_none_or(|until| clock::now() <= until);
                     if is_current && new_name.as_ref().unwrap_or(name) == server {
                         ids.push(*id);
                     }
@@ -180,7 +181,7 @@ impl KeptHandle {
         let Ok(call) = self.get(id, None).await else {
             return true;
         };
-        call.is_delivered || call.outdated(now()).is_some()
+        call.is_delivered || call.outdated(clock::now()).is_some()
     }
 
     /// Notes that the caller of these [open calls](Self::open_calls) is about to make a change at their server.

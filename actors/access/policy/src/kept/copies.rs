@@ -13,10 +13,11 @@ use troupe_protocol::cluster::{MemberState, Membership};
 use troupe_protocol::id::NodeId;
 use troupe_protocol::time::Timestamp;
 use troupe_runtime::Deadline;
+use troupe_runtime::clock;
 use troupe_store::{BlobId, RecordBatch, ReplicatedTree, TreeChange, WriteError};
 
 use super::record::KeptResult;
-use super::{KeptContext, KeptError, KeptHandle, now};
+use super::{KeptContext, KeptError, KeptHandle};
 
 /// How many nodes are asked, one after the other, and the timeout for each. The caller waits meanwhile.
 const ASKED_NODES_MAX: usize = 3;
@@ -52,7 +53,7 @@ impl NeededFile {
 
 impl BlobOwner for KeptContext {
     fn needed(&self) -> Result<HashSet<BlobId>, BlobError> {
-        let now = now();
+        let now = clock::now();
         self.recorded.read(|by_key| {
             let files = by_key.values().flatten().filter(|file| file.until > now);
             files.map(|file| file.blob.clone()).collect()
@@ -66,7 +67,7 @@ pub(super) fn to_copy(
     own: NodeId,
     changed: &TreeChange,
 ) -> Vec<KeptResult> {
-    let now = now();
+    let now = clock::now();
     let is_due = |kept: &KeptResult| kept.copy == Some(own) && kept.expires_at > now;
     // A record that cannot be read has no copy.
     match changed {
@@ -107,7 +108,7 @@ impl KeptHandle {
         leaving: NodeId,
         staying: &BTreeSet<NodeId>,
     ) -> Result<u64, KeptError> {
-        let now = now();
+        let now = clock::now();
         let records = self.context.records.scan_prefix("").filter_map(Result::ok);
         let records = records.filter(|(_, kept)| kept.is_on(leaving) && kept.expires_at > now);
         let ids: Vec<String> = records.map(|(id, _)| id).collect();
@@ -168,7 +169,7 @@ impl KeptContext {
                     failed.push(result);
                 }
             }
-            let now = now();
+            let now = clock::now();
             failed.retain(|kept| kept.expires_at > now);
             if failed.is_empty() {
                 return;

@@ -42,6 +42,7 @@ use troupe_cluster::ClusterHandle;
 use troupe_protocol::access::Principal;
 use troupe_protocol::long_call::{CallProgress, LongCallId, LongCallState};
 use troupe_registry::RegistryHandle;
+use troupe_runtime::clock;
 use troupe_runtime::{ActorPath, ChildSpec, Deadline, System, boxed_future};
 use troupe_secrets::vault::VaultHandle;
 use troupe_store::life_cycle::{Audit, LifeCycle, PersonalData, Restore};
@@ -55,7 +56,7 @@ pub use presence::OpenQuestion;
 pub use record::{KeptCall, KeptResult, Outdated, Stage};
 pub use run::Run;
 
-use crate::{PolicyHandle, now};
+use crate::PolicyHandle;
 
 const TREE: &str = "kept_results";
 const SCHEMA_VERSION: u16 = 1;
@@ -284,9 +285,13 @@ impl KeptHandle {
             if call.has_ended() {
                 return false;
             }
-            call.end(LongCallState::Cancelled, now(), self.context.settings.kept_for);
+            call.end(
+                LongCallState::Cancelled,
+                clock::now(),
+                self.context.settings.kept_for,
+            );
             if of.is_some() {
-                call.deliver(now());
+                call.deliver(clock::now());
             }
             true
         };
@@ -302,7 +307,7 @@ impl KeptContext {
             let identity = self.policy.load().caller(principal).identity();
             record.belongs_to(&identity, principal.confined_key())
         };
-        !record.is_expired(now()) && of.is_none_or(is_own)
+        !record.is_expired(clock::now()) && of.is_none_or(is_own)
     }
 
     /// The visible calls whose keys in the index begin with `prefix`.

@@ -13,12 +13,13 @@ use troupe_protocol::jsonrpc::{RawReply, edit};
 use troupe_protocol::long_call::{LongCallId, LongCallState};
 use troupe_protocol::mcp::Era;
 use troupe_protocol::time::Timestamp;
+use troupe_runtime::clock;
 use troupe_runtime::{Deadline, boxed_future};
 use troupe_store::{BlobId, RecordBatch, StoreError, WriteError};
 use ulid::Ulid;
 
 use super::record::{KeptCall, KeptResult, READABLE_FOR, Stage};
-use super::{KeptContext, KeptError, KeptHandle, copies, now};
+use super::{KeptContext, KeptError, KeptHandle, copies};
 use crate::CallContext;
 
 /// What the request of a long call returns, and the era of the server that wrote it.
@@ -123,7 +124,7 @@ impl KeptHandle {
             server: request.server.clone(),
             server_registered_at,
             tool: tool.to_owned(),
-            expires_at: now().plus(READABLE_FOR),
+            expires_at: clock::now().plus(READABLE_FOR),
             call: None,
         };
         context.put(RecordBatch::default(), &id, &record).await?;

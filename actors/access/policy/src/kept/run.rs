@@ -8,9 +8,10 @@ use serde::de::DeserializeOwned;
 use troupe_protocol::call_approval::ApprovalId;
 use troupe_protocol::long_call::{CallProgress, LongCallId};
 use troupe_runtime::Deadline;
+use troupe_runtime::clock;
 
 use super::record::{KeptCall, Stage};
-use super::{KeptError, KeptHandle, Outcome, now};
+use super::{KeptError, KeptHandle, Outcome};
 
 const RETRY_AFTER: Duration = Duration::from_secs(1);
 const CHECK_ENDS_EVERY: Duration = Duration::from_millis(10);
@@ -141,7 +142,7 @@ impl Run {
         let end = |call: &mut KeptCall| {
             let applies = call.is_run_by(node);
             if applies {
-                call.end(state, now(), context.settings.kept_for);
+                call.end(state, clock::now(), context.settings.kept_for);
             }
             applies
         };

@@ -17,6 +17,7 @@ use troupe_protocol::jsonrpc::RawReply;
 use troupe_protocol::mcp::{Era, method};
 use troupe_protocol::server::ServerName;
 use troupe_protocol::time::Timestamp;
+use troupe_runtime::clock;
 use troupe_runtime::{SystemConfig, testkit};
 use troupe_secrets::vault::{self, KeySource, VaultKey};
 use troupe_store::BlobId;
@@ -181,7 +182,7 @@ async fn a_result_is_out_of_date_after_a_few_minutes() {
     assert_eq!(read().await.id(), id);
     assert_eq!(bed.begin(1, "{}").await.unwrap().outdated(), None);
 
-    let long_ago = Timestamp::from_unix_ms(now().unix_ms() - 4 * 60_000);
+    let long_ago = Timestamp::from_unix_ms(clock::now().unix_ms() - 4 * 60_000);
     let end_earlier = |call: &mut KeptCall| {
         call.end(LongCallState::Succeeded, long_ago, DAY);
         true

@@ -9,12 +9,15 @@ use futures::future::join_all;
 use serde_json::json;
 use tokio::time::{sleep, timeout};
 use troupe_protocol::long_call::LongCallId;
+use troupe_runtime::Ticker;
+use troupe_runtime::blocking;
+use troupe_runtime::clock;
 use troupe_runtime::{Actor, ActorError, ActorPath, ChildSpec, Context, Mailbox, System};
 use troupe_store::replicated::nudge;
 use troupe_store::{BlobId, RecordBatch, StoreError, TreeChange, TreeFeed, WriteError};
 
 use super::record::{KeptCall, KeptResult, Stage};
-use super::{CALLS_MAX, KeptContext, KeptError, KeptHandle, RESULT_BYTES_MAX, now};
+use super::{CALLS_MAX, KeptContext, KeptError, KeptHandle, RESULT_BYTES_MAX};
 
 const MAILBOX_MESSAGES_MAX: u32 = 64;
 const SETTLE_EVERY: Duration = Duration::from_secs(2);
@@ -116,7 +119,7 @@ impl KeptHandle {
     /// When the disk fails, or a write is not taken.
     pub async fn sweep(&self) -> Result<(), WriteError> {
         let context = Arc::clone(&self.context);
-        let stock = tokio::task::spawn_blocking(move || context.take_stock());
+        let stock = blocking(move || context.take_stock());
         let stock = stock.await.unwrap_or_default();
         let removed = self.context.remove_expired(&stock.expired).await;
         self.context.blobs.sweep_now().await;
@@ -158,14 +161,14 @@ impl KeptHandle {
         }
         let mut count = 0;
         for (key, record) in own {
-            if !record.is_expired(now()) {
+            if !record.is_expired(clock::now()) {
                 count += 1;
                 if let Some(call) = record.call.filter(|call| !call.has_ended()) {
                     self.cancel(call.id, None).await?;
                 }
             }
             if let Some(mut record) = records.get(&key)? {
-                (record.call, record.expires_at) = (None, record.expires_at.min(now()));
+                (record.call, record.expires_at) = (None, record.expires_at.min(clock::now()));
                 records.put(&key, &record).await?;
             }
         }
@@ -188,14 +191,19 @@ impl KeptContext {
     }
 
     pub(super) async fn write_delivery(&self, id: LongCallId) {
-        if self.change(id, None, |call| call.deliver(now())).await.is_ok() {
+        if self
+            .change(id, None, |call| call.deliver(clock::now()))
+            .await
+            .is_ok()
+        {
             self.here.lock().delivered.remove(&id);
         }
     }
 
     async fn keep_writing_changes(self: Arc<Self>) {
+        let mut ticker = Ticker::new(SETTLE_EVERY);
         loop {
-            sleep(SETTLE_EVERY).await;
+            ticker.tick().await;
             let ids: Vec<LongCallId> = self.here.lock().changed.iter().copied().collect();
             join_all(ids.into_iter().map(|id| self.write_change(id))).await;
         }
@@ -225,7 +233,7 @@ impl KeptContext {
             } else if call.needs_runner() && leads {
                 match self.on_orphan.get() {
                     Some(on_orphan) if call.approval().is_some() => on_orphan(&call),
-                    _ if call.began_at.plus(ABANDONED_AFTER) <= now() => abandoned.push(call.id),
+                    _ if call.began_at.plus(ABANDONED_AFTER) <= clock::now() => abandoned.push(call.id),
                     _ => {}
                 }
             }
@@ -252,7 +260,9 @@ impl KeptContext {
     /// The call record is the note that the runner made before it sent the call.
     async fn lose_runner(&self, id: LongCallId) -> Result<(), WriteError> {
         let lose = |call: &mut KeptCall| match call.runner {
-            Some(runner) if self.has_lost_runner(call) => call.lose(runner, now(), self.settings.kept_for),
+            Some(runner) if self.has_lost_runner(call) => {
+                call.lose(runner, clock::now(), self.settings.kept_for)
+            }
             _ => false,
         };
         self.change(id, None, lose).await.map(drop)
@@ -273,9 +283,10 @@ impl KeptContext {
     }
 
     async fn keep_expiring(self: Arc<Self>) {
+        let mut ticker = Ticker::new(EXPIRE_EVERY);
         loop {
             let context = Arc::clone(&self);
-            let stock = tokio::task::spawn_blocking(move || context.take_stock());
+            let stock = blocking(move || context.take_stock());
             let stock = stock.await.unwrap_or_default();
             if let Err(error) = self.remove_expired(&stock.expired).await {
                 tracing::debug!(%error, "cannot remove expired results yet");
@@ -285,13 +296,13 @@ impl KeptContext {
                     join_all(ids.iter().map(|id| self.expire(*id))).await;
                 }
             }
-            sleep(EXPIRE_EVERY).await;
+            ticker.tick().await;
         }
     }
 
     /// The record itself stays until both of its nodes have removed their files.
     pub(super) async fn expire(&self, id: LongCallId) {
-        if let Err(error) = self.change(id, None, |call| call.expire(now())).await {
+        if let Err(error) = self.change(id, None, |call| call.expire(clock::now())).await {
             tracing::debug!(call = %id, %error, "cannot let a long call expire early");
         }
     }
@@ -301,7 +312,7 @@ impl KeptContext {
         let (mut stock, mut delivered) = (Stock::default(), Vec::new());
         let (mut calls, mut bytes) = (0, 0);
         for (key, record) in self.records.scan_prefix("").filter_map(Result::ok) {
-            if record.is_expired(now()) {
+            if record.is_expired(clock::now()) {
                 stock.expired.push((key, record));
             } else if let Some(call) = record.call.as_ref().filter(|call| call.is_delivered) {
                 delivered.push((call.expires_at, call.id, record.bytes.unwrap_or(0)));
@@ -341,7 +352,7 @@ impl KeptContext {
                     self.blobs.recorded([&blob]);
                     self.blobs.sweep_soon();
                 }
-                if record.expires_at.plus(REMOVED_AFTER) <= now() {
+                if record.expires_at.plus(REMOVED_AFTER) <= clock::now() {
                     self.records.guard_into(&mut batch, key, Some(known.version));
                     self.records.remove_into(&mut batch, key);
                 }

@@ -5,6 +5,7 @@ use troupe_protocol::access::{
     UserKind,
 };
 use troupe_protocol::time::Timestamp;
+use troupe_runtime::clock;
 
 use super::action::Action;
 use super::caller::{Caller, KeyFacts};
@@ -99,7 +100,7 @@ impl Policy {
 
     /// Whether the named approvers include an active user or a usable key, other than those of the caller with this identity.
     fn has_approver(&self, rule: &NewAccessRule, identity: Option<&str>) -> bool {
-        let now = Timestamp::from(jiff::Timestamp::now());
+        let now = clock::now();
         let is_approver = |principal: Principal| {
             let approver = self.caller(&principal);
             named_approvers(rule).any(|named| approver.is(named))

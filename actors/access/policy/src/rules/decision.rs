@@ -10,6 +10,7 @@ use troupe_protocol::access::{
 use troupe_protocol::server::name::BUILTIN_SERVER;
 use troupe_protocol::time::Timestamp;
 use troupe_runtime::FastMap;
+use troupe_runtime::clock;
 
 use super::action::{Action, Arguments, beyond_scope, covers};
 use super::asking;
@@ -323,7 +324,7 @@ impl Policy {
             return true;
         };
         if let Ok(id) = identity.parse::<KeyId>() {
-            let now = Timestamp::from(jiff::Timestamp::now());
+            let now = clock::now();
             return keys
                 .get(&id)
                 .is_some_and(|key| key.expires_at.is_none_or(|end| end > now));
@@ -427,8 +428,8 @@ impl Policy {
             let Some(key) = keys.get(&id) else {
                 return Some(Reason::KeyRevoked);
             };
-            let now = || Timestamp::from(jiff::Timestamp::now());
-            if key.expires_at.is_some_and(|end| end <= now()) {
+            let now = || clock::now();
+            if key.expires_at.is_some_and(|end| end <= clock::now()) {
                 return Some(Reason::KeyExpired);
             }
         }

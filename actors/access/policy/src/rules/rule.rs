@@ -2,6 +2,7 @@
 
 use troupe_protocol::access::{AccessRule, RuleEffect, Via};
 use troupe_protocol::pattern::{matches, matches_any};
+use troupe_runtime::clock;
 
 use super::action::{Action, Arguments, covers};
 use super::caller::{Caller, KeyFacts};
@@ -191,9 +192,7 @@ impl CompiledRule {
             RuleEffect::Deny | RuleEffect::Ask => caller.is_bound_by(named),
         };
         rule.callers.iter().any(is_named)
-            && rule
-                .expires_at
-                .is_none_or(|end| end.as_jiff() > jiff::Timestamp::now())
+            && rule.expires_at.is_none_or(|end| end.as_jiff() > clock::precise())
     }
 
     fn holds(&self, caller: &Caller<'_>, server: &str, action: &Action<'_>) -> Applies {

@@ -1,6 +1,7 @@
 //! Why a source did not give a secret. No message contains a value.
 
 use thiserror::Error;
+use tokio::task::JoinError;
 use troupe_protocol::access::SecretName;
 use troupe_protocol::error::{Code, Coded};
 
@@ -44,6 +45,12 @@ pub enum SourceFailure {
     /// The source does not answer, or rejects the login of this node.
     #[error("{0}")]
     Unavailable(String),
+}
+
+impl From<JoinError> for SourceFailure {
+    fn from(_: JoinError) -> Self {
+        Self::Unavailable("an internal error occurred while the file was read; report this error".to_owned())
+    }
 }
 
 impl Coded for SourceError {

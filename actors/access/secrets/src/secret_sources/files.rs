@@ -4,6 +4,7 @@ use std::fs::File;
 use std::io::{self, ErrorKind, Read};
 use std::path::{Path, PathBuf};
 
+use troupe_runtime::try_blocking;
 use zeroize::Zeroizing;
 
 use super::{SECRET_BYTES_MAX, SourceFailure};
@@ -11,7 +12,7 @@ use super::{SECRET_BYTES_MAX, SourceFailure};
 /// The text of a file in the folder of a source, without its last line break.
 pub(super) async fn read(folder: &Path, path: &str) -> Result<Zeroizing<String>, SourceFailure> {
     let (folder, path) = (folder.to_owned(), path.to_owned());
-    blocking(move || {
+    try_blocking(move || {
         let folder = folder.canonicalize().map_err(|error| {
             SourceFailure::Unavailable(format!(
                 "the folder {} cannot be read ({error})",
@@ -30,7 +31,7 @@ pub(super) async fn read(folder: &Path, path: &str) -> Result<Zeroizing<String>,
 /// The text of a file with a credential of this node, without white space around it.
 pub(super) async fn read_credential(file: &Path) -> Result<Zeroizing<String>, SourceFailure> {
     let file = file.to_owned();
-    blocking(move || {
+    try_blocking(move || {
         let text = read_file(&file).map_err(|error| {
             SourceFailure::Unavailable(format!(
                 "the credential file {} cannot be read ({error})",
@@ -40,18 +41,6 @@ pub(super) async fn read_credential(file: &Path) -> Result<Zeroizing<String>, So
         Ok(Zeroizing::new(text.trim().to_owned()))
     })
     .await
-}
-
-async fn blocking<T: Send + 'static>(
-    read: impl FnOnce() -> Result<T, SourceFailure> + Send + 'static,
-) -> Result<T, SourceFailure> {
-    let read = tokio::task::spawn_blocking(read).await;
-    let failed = || {
-        SourceFailure::Unavailable(
-            "an internal error occurred while the file was read; report this error".to_owned(),
-        )
-    };
-    read.unwrap_or_else(|_| Err(failed()))
 }
 
 fn read_within(folder: &Path, path: &str) -> Result<Zeroizing<String>, SourceFailure> {

@@ -9,6 +9,7 @@ use std::sync::Arc;
 
 use secrecy::{ExposeSecret, SecretString};
 use troupe_runtime::Deadline;
+use troupe_runtime::blocking;
 use troupe_store::replicated::{RecordVersion, WRITE_WITHIN};
 use troupe_store::{RecordBatch, ReplicatedTree, Store, WriteError, files};
 use zeroize::Zeroizing;
@@ -179,7 +180,7 @@ impl FirstKey {
             None => Derivation::new()?,
         };
         let costs = derivation.clone();
-        let derived = tokio::task::spawn_blocking(move || MasterKey::derive(&passphrase, &costs)).await;
+        let derived = blocking(move || MasterKey::derive(&passphrase, &costs)).await;
         let failed = |reason| VaultError::Crypto {
             doing: "derive the key from the passphrase",
             reason,

@@ -22,6 +22,7 @@ use arc_swap::ArcSwap;
 use secrecy::{ExposeSecret, SecretString};
 use serde_json::json;
 use troupe_protocol::access::{SecretInfo, SecretName};
+use troupe_runtime::clock;
 use troupe_store::life_cycle::{Audit, AuditedKind, LifeCycle, PersonalData, Restore};
 
 use troupe_runtime::{
@@ -226,7 +227,7 @@ impl Actor for Vault {
                 reply,
             } => {
                 self.catch_up().await?; // the caller may refer to a secret that was just written
-                let now = jiff::Timestamp::now().into();
+                let now = clock::now();
                 let key = &self.key;
                 reply.send(self.state.resolve(
                     |name, sealed| key.decrypt(name, sealed),
@@ -308,9 +309,7 @@ impl Vault {
         self.state.refuse_put(&name, clear.len(), self.secrets_max)?;
         let current = self.key.current()?;
         let sealed = cipher::seal(&current.key, name.as_str(), clear.as_bytes())?;
-        let secret = self
-            .state
-            .next_secret(name, sealed, jiff::Timestamp::now().into());
+        let secret = self.state.next_secret(name, sealed, clock::now());
         let mut batch = current.batch;
         let key = state::record_key(&secret.name);
         self.secrets

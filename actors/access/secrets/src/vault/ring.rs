@@ -19,6 +19,7 @@ use parking_lot::Mutex;
 use secrecy::{ExposeSecret, SecretString};
 use troupe_protocol::cluster::Membership;
 use troupe_protocol::id::NodeId;
+use troupe_runtime::blocking;
 use troupe_store::{RecordBatch, ReplicatedTree, Store, WriteError, files};
 use zeroize::Zeroizing;
 
@@ -220,7 +221,7 @@ impl VaultKey {
         if !offered.is_empty() {
             let keys = Keys::from_text(offered).ok_or_else(|| not_stored("they are malformed".to_owned()))?;
             let ring = Arc::clone(&self.ring);
-            let added = tokio::task::spawn_blocking(move || ring.add(keys)).await;
+            let added = blocking(move || ring.add(keys)).await;
             added.map_err(|error| not_stored(error.to_string()))??;
         }
         Ok(SecretString::from(self.ring.keys.load().to_text().as_str()))

@@ -19,10 +19,10 @@ use troupe_protocol::error::Code;
 use troupe_protocol::mcp::names::READ_RESULT;
 use troupe_protocol::routing::Route;
 use troupe_protocol::text::shortened;
+use troupe_runtime::clock;
 
 use super::approval::FORBIDDEN;
 use super::toolbox::TurnTools;
-use crate::now;
 use crate::thinking::{ARGUMENTS_BYTES_MAX, Toolset, function_name};
 use troupe_router::responder::{PlannedCall, Toolbox};
 use troupe_tool_calls::{CallExtras, CallFailure};
@@ -80,7 +80,7 @@ impl StageHost {
         let first_start = stages.first().and_then(|stage| stage.start);
         let start = first_start.unwrap_or_else(|| ScriptStart {
             seed: fastrand::u32(..),
-            unix_ms: jiff::Timestamp::now().as_millisecond(),
+            unix_ms: clock::unix_ms(),
         });
         let wanted = stages.last_mut().map(|stage| std::mem::take(&mut stage.wanted));
         let outcomes = outcomes_of(&wanted.unwrap_or_default(), made);
@@ -200,7 +200,12 @@ impl StageHost {
         let mut received = self.tools.received.lock();
         for call in calls {
             if let Some(tool) = self.by_name.get(&call.name) {
-                received.add_call(&tool.server, &tool.name, call.arguments.get("server"), now());
+                received.add_call(
+                    &tool.server,
+                    &tool.name,
+                    call.arguments.get("server"),
+                    clock::now(),
+                );
             }
         }
     }
@@ -254,7 +259,7 @@ impl ScriptHost for StageHost {
         self.tools
             .received
             .lock()
-            .add_call(SERVER_NAME, READ_RESULT, None, now());
+            .add_call(SERVER_NAME, READ_RESULT, None, clock::now());
     }
 
     fn call(&self, calls: Vec<ScriptCall>) -> BoxFuture<'_, Option<Vec<ScriptOutcome>>> {

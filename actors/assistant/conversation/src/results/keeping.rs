@@ -8,6 +8,7 @@ use serde_json::{Value, json};
 use troupe_protocol::conversation::{ResultTable, ToolCall};
 use troupe_protocol::error::{Coded, Problem};
 use troupe_protocol::id::ConversationId;
+use troupe_runtime::blocking;
 
 use super::ResultError;
 use crate::state::{RESULT_BYTES_KEY, RESULT_BYTES_MAX};
@@ -110,7 +111,7 @@ impl Keeping {
             return (None, table_of(result, &value_of(result), id));
         }
         let result = result.clone();
-        let prepared = tokio::task::spawn_blocking(move || {
+        let prepared = blocking(move || {
             let value = value_of(&result);
             let table = table_of(&result, &value, id);
             let result = without_repetition(result, &value);

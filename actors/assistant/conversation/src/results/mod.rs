@@ -6,6 +6,7 @@ use serde_json::Value;
 use troupe_protocol::access::Principal;
 use troupe_protocol::error::{Code, Coded};
 use troupe_protocol::event::FlowStep;
+use troupe_runtime::blocking;
 use troupe_store::{StoreError, WriteError};
 
 use super::ConversationsHandle;
@@ -58,7 +59,7 @@ impl ConversationsHandle {
         let wanted = ResultName::read(name).ok_or_else(not_found)?;
         let find = || {
             let (handle, wanted, principal) = (self.clone(), wanted.clone(), principal.clone());
-            tokio::task::spawn_blocking(move || handle.find_result(&wanted, &principal))
+            blocking(move || handle.find_result(&wanted, &principal))
         };
         if let Some(kept) = find().await?? {
             return Ok(kept);

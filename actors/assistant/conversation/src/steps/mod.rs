@@ -8,10 +8,10 @@ use troupe_protocol::conversation::{Conversation, ConversationEvent, Conversatio
 use troupe_protocol::event::{FlowEvent, FlowStep};
 use troupe_protocol::trace::Outcome;
 use troupe_runtime::Actor;
+use troupe_runtime::clock;
 use troupe_store::WriteError;
 
 use super::actor::ConversationActor;
-use super::now;
 use super::state::wording;
 use super::storage::contents::PreparedContent;
 use super::storage::record::{ConversationRecord, Unfinished};
@@ -83,7 +83,7 @@ impl ConversationActor {
             correlation_id: current.correlation_id,
             conversation_id: self.id,
             turn_id: current.turn_id,
-            at: now(),
+            at: clock::now(),
             step,
         })
     }
@@ -173,7 +173,7 @@ impl ConversationActor {
         let title = first_question
             .or(begun)
             .map(|question| wording::title_of(question));
-        let updated_at = now();
+        let updated_at = clock::now();
         move |record| {
             let summary = &mut record.summary;
             summary.turns = turns as u32;

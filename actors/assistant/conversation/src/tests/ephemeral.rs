@@ -1,6 +1,7 @@
 //! Conversations that are found by what was said, as clients of the OpenAI API have them.
 
 use super::*;
+use troupe_runtime::clock;
 
 /// Hears a turn out; answers it.
 async fn heard(mut stream: TurnStream) -> (Turn, TurnStream) {
@@ -81,7 +82,7 @@ async fn an_ephemeral_conversation_is_found_by_its_messages_and_expires() {
     assert_ne!(again.conversation_id(), id, "one goes on from one point");
     heard(again).await;
 
-    let soon = Timestamp::from(jiff::Timestamp::now());
+    let soon = clock::now();
     conversations
         .sweep(record::ConversationKind::ByThread, soon)
         .await;

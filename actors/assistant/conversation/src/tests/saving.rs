@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use futures::FutureExt;
 use futures::future::join_all;
+use troupe_runtime::clock;
 use troupe_store::TreeChange;
 
 use super::*;
@@ -61,7 +62,7 @@ async fn single_questions_leave_saved_conversations_alone() {
         "it is saved now"
     );
 
-    let tomorrow = now().unix_ms() + 25 * 3_600 * 1_000;
+    let tomorrow = clock::now().unix_ms() + 25 * 3_600 * 1_000;
     conversations
         .sweep(
             record::ConversationKind::SingleQuestion,
@@ -207,7 +208,7 @@ async fn saved_conversations_are_deleted_only_after_a_retention_that_is_set() {
         };
         let node = node_with(&store, &scripted(Vec::new()), alone(), settings).await;
         node.conversations.open(&ada()).await.unwrap();
-        let later = Timestamp::from(jiff::Timestamp::now() + DAY * days);
+        let later = Timestamp::from(clock::precise() + DAY * days);
         node.conversations
             .sweep(record::ConversationKind::Saved, later)
             .await;

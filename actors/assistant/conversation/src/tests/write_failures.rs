@@ -2,6 +2,7 @@
 
 use troupe_protocol::conversation::Conversation;
 use troupe_protocol::id::CorrelationId;
+use troupe_runtime::clock;
 use troupe_store::replicated::testkit::{Together, join, part};
 
 use super::*;
@@ -107,7 +108,7 @@ async fn an_expired_turn_ends_without_calls() {
     let script = scripted(Vec::new());
     let node = node(&store, &script).await;
     let id = node.conversations.open(&ada()).await.unwrap().id;
-    let yesterday = Timestamp::from_unix_ms(now().unix_ms() - 24 * 3_600 * 1_000);
+    let yesterday = Timestamp::from_unix_ms(clock::now().unix_ms() - 24 * 3_600 * 1_000);
     let event = FlowEvent {
         correlation_id: CorrelationId(1),
         conversation_id: id,

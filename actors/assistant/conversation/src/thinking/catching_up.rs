@@ -4,9 +4,9 @@
 use std::collections::HashSet;
 use std::sync::Arc;
 
-use tokio::task::spawn_blocking;
 use troupe_protocol::conversation::{ToolCall, Turn, TurnStatus};
 use troupe_protocol::error::Code;
+use troupe_runtime::blocking;
 
 use super::Thinking;
 use super::budget::{Budget, beginning, fair_share};
@@ -166,7 +166,7 @@ impl Thinking {
             );
         };
         let (contents, conversation, of_step) = (self.contents.clone(), self.conversation, result.clone());
-        let kept = spawn_blocking(move || KeptResult::load(&contents, conversation, id, of_step)).await;
+        let kept = blocking(move || KeptResult::load(&contents, conversation, id, of_step)).await;
         let kept = kept.unwrap_or_else(|_| KeptResult::Part(Reading::of_step(result).text));
         let (is_part, mut shape) = (matches!(kept, KeptResult::Part(_)), None);
         let reading = match kept {
@@ -179,10 +179,7 @@ impl Thinking {
                 let reading = Reading::of(Arc::clone(&result)).await;
                 if Shape::may_replace(call, &reading.text, tools) {
                     let bytes = reading.text.len();
-                    shape = spawn_blocking(move || Shape::of(&result, bytes))
-                        .await
-                        .ok()
-                        .flatten();
+                    shape = blocking(move || Shape::of(&result, bytes)).await.ok().flatten();
                 }
                 reading
             }

@@ -8,6 +8,7 @@ use base64::engine::general_purpose::STANDARD;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use troupe_protocol::id::TurnId;
+use troupe_runtime::blocking;
 
 use crate::state::RESULT_BYTES_KEY;
 use troupe_providers::Picture;
@@ -87,7 +88,7 @@ impl Reading {
             }
         }
         let left_out = files.len() - pictures.len();
-        let text = tokio::task::spawn_blocking(move || text_of(&result, left_out)).await;
+        let text = blocking(move || text_of(&result, left_out)).await;
         let text = text.unwrap_or_else(|_| "[The result cannot be read.]".to_owned());
         Self { text, pictures }
     }

@@ -13,6 +13,7 @@ pub(super) mod qdrant;
 use std::sync::Arc;
 
 use futures::future::BoxFuture;
+use troupe_runtime::blocking;
 
 pub use qdrant::QdrantSettings;
 
@@ -80,7 +81,7 @@ impl PassageIndex for Exact {
         limit: usize,
     ) -> BoxFuture<'static, Vec<PassageMatch>> {
         Box::pin(async move {
-            let ranked = tokio::task::spawn_blocking(move || search(&all(&segments), &question, limit));
+            let ranked = blocking(move || search(&all(&segments), &question, limit));
             ranked.await.unwrap_or_default()
         })
     }

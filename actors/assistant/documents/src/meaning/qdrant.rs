@@ -24,6 +24,7 @@ use qdrant_client::qdrant::{
 use qdrant_client::{Payload, Qdrant, QdrantError};
 use secrecy::{ExposeSecret, SecretString};
 use troupe_protocol::retry::Backoff;
+use troupe_runtime::blocking;
 use troupe_store::BlobId;
 use url::Url;
 use uuid::Uuid;
@@ -352,7 +353,7 @@ impl PassageIndex for QdrantIndex {
     ) -> BoxFuture<'static, Vec<PassageMatch>> {
         Box::pin(async move {
             let asked = question.vector();
-            let by_words = tokio::task::spawn_blocking(move || {
+            let by_words = blocking(move || {
                 let worded = Worded::of(&all(&segments), &question);
                 (segments, worded)
             });

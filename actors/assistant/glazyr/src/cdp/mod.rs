@@ -20,6 +20,7 @@ use futures::future::{BoxFuture, try_join_all};
 use serde_json::{Value, json};
 use tokio::sync::Mutex;
 use tokio::time::Instant;
+use troupe_runtime::clock;
 use url::{Host, Url};
 
 use super::observation::{Observation, Picture};
@@ -225,7 +226,7 @@ impl Cdp {
         let attached = browser.attach(&front.target, wants_frame).await?;
         let looking = async {
             browser.wait_until_loaded(&attached).await?;
-            let captured_at = jiff::Timestamp::now(); // nothing that is read from here on is older
+            let captured_at = clock::precise(); // nothing that is read from here on is older
             let seen = browser.see(&attached, &self.redacted, look).await?;
             Ok((seen, captured_at))
         };

@@ -9,6 +9,7 @@ use reqwest::{Client, RequestBuilder, Response, StatusCode};
 use secrecy::{ExposeSecret, SecretString};
 use serde::Deserialize;
 use tokio::time::Instant;
+use troupe_outbound::http_client;
 use troupe_protocol::error::innermost;
 use troupe_protocol::retry::{Backoff, REQUESTED_MAX, retry_after};
 use url::Url;
@@ -71,9 +72,7 @@ impl Caller {
     /// # Errors
     /// When no HTTP client can be made.
     pub fn new(address: Address) -> Result<Self, EndpointError> {
-        // Installing twice is refused, which is fine: one is in place.
-        let _ = rustls::crypto::ring::default_provider().install_default();
-        let client = Client::builder()
+        let client = http_client::builder_for(&address.base_url)
             .no_gzip()
             .timeout(address.timeout)
             .redirect(reqwest::redirect::Policy::none())

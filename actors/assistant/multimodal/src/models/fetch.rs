@@ -8,8 +8,10 @@ use reqwest::{Client, Response, StatusCode};
 use sha2::{Digest, Sha256};
 use tokio::fs::{File, OpenOptions};
 use tokio::io::{AsyncWriteExt, BufWriter};
+use troupe_outbound::http_client;
 use troupe_protocol::model::FetchStep;
 use troupe_protocol::retry::{Backoff, retry_after};
+use troupe_runtime::blocking;
 use url::Url;
 
 use super::catalog::ModelFile;
@@ -47,11 +49,8 @@ impl Fetcher {
     /// # Errors
     /// When no HTTP client can be made.
     pub fn new() -> Result<Self, FetchError> {
-        // Installing twice is refused, which is fine: one is in place.
-        let _ = rustls::crypto::ring::default_provider().install_default();
-        let client = Client::builder()
+        let client = http_client::builder()
             .no_gzip()
-            .user_agent(concat!("troupe/", env!("CARGO_PKG_VERSION")))
             .connect_timeout(CONNECT_TIMEOUT)
             .read_timeout(SILENCE_MAX)
             .redirect(reqwest::redirect::Policy::limited(REDIRECTS_MAX))
@@ -106,7 +105,7 @@ impl Fetcher {
             Some(member) => {
                 let (archive, member, unpacked) = (part.clone(), member.clone(), beside(&place, "unpacked"));
                 let to = unpacked.clone();
-                let work = tokio::task::spawn_blocking(move || unpack::member(&archive, &member, &to));
+                let work = blocking(move || unpack::member(&archive, &member, &to));
                 work.await.map_err(|error| FetchError::file(&part, error))??;
                 rename(&unpacked, &place).await?;
                 remove(&part).await
@@ -255,7 +254,7 @@ async fn length(path: &Path) -> u64 {
 
 async fn digest(path: &Path) -> Result<String, FetchError> {
     let own = path.to_path_buf();
-    let work = tokio::task::spawn_blocking(move || -> std::io::Result<String> {
+    let work = blocking(move || -> std::io::Result<String> {
         let mut hasher = Sha256::new();
         std::io::copy(&mut std::fs::File::open(own)?, &mut HashWriter(&mut hasher))?;
         Ok(hex::encode(hasher.finalize()))

@@ -6,6 +6,7 @@ use futures::future::BoxFuture;
 use reqwest::multipart::{Form, Part};
 use serde::Deserialize;
 use serde_json::json;
+use troupe_runtime::blocking;
 
 use super::kokoro::Voice;
 use super::language::Language;
@@ -136,7 +137,7 @@ impl Speak for Endpoint {
                 return Ok(pcm::decode(&answer)); // 24 kHz, as OpenAI has it
             }
             let decoding = move || decode_at(SPOKEN_HZ, answer.into(), SECONDS_MAX);
-            let decoded = tokio::task::spawn_blocking(decoding).await;
+            let decoded = blocking(decoding).await;
             decoded
                 .map_err(|_| SpeechError::Unreadable("the speech endpoint sent damaged audio".to_owned()))?
         })

@@ -34,6 +34,7 @@ use bytes::Bytes;
 use futures::future::BoxFuture;
 use tokio::sync::Semaphore;
 use troupe_protocol::routing::{ModelState, ModelStatus};
+use troupe_runtime::blocking;
 
 use super::endpoint::usage::EndpointTotals;
 pub use super::worker::Priority;
@@ -169,7 +170,7 @@ impl Speech {
     pub async fn transcribe_file(&self, file: Bytes, spoken: Spoken) -> Result<Transcript, SpeechError> {
         let turn = Arc::clone(&self.files).acquire_owned().await;
         // Decoding continues after the caller is gone, so the permit is held until it ends.
-        let decoding = tokio::task::spawn_blocking(move || (sound::decode::decode(file, SECONDS_MAX), turn));
+        let decoding = blocking(move || (sound::decode::decode(file, SECONDS_MAX), turn));
         let (decoded, _turn) = decoding
             .await
             .map_err(|_| SpeechError::Unreadable("the file is damaged".to_owned()))?;

@@ -29,6 +29,7 @@ use bytes::Bytes;
 use image::RgbImage;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use troupe_protocol::routing::{ModelState, ModelStatus};
+use troupe_runtime::blocking;
 
 use super::endpoint::EndpointError;
 use super::endpoint::usage::EndpointTotals;
@@ -240,7 +241,7 @@ impl Vision {
         // Never closed, so there is always a turn.
         let turn = Arc::clone(turns).acquire_owned().await.ok();
         // The permit moves into the task: the caller may give up, but the pixels stay in memory until the task ends.
-        let decoded = tokio::task::spawn_blocking(move || (decode::decode(&file), turn)).await;
+        let decoded = blocking(move || (decode::decode(&file), turn)).await;
         let (picture, turn) =
             decoded.map_err(|_| VisionError::Unreadable("the file is damaged".to_owned()))?;
         Ok((Arc::new(picture?), turn))
@@ -249,7 +250,7 @@ impl Vision {
 
 async fn jpeg(picture: &Arc<RgbImage>) -> Result<Vec<u8>, VisionError> {
     let picture = Arc::clone(picture);
-    let encoded = tokio::task::spawn_blocking(move || endpoint::jpeg(&picture)).await;
+    let encoded = blocking(move || endpoint::jpeg(&picture)).await;
     let encoded = encoded.map_err(|_| VisionError::Unreadable("the file is damaged".to_owned()))?;
     Ok(encoded?)
 }

@@ -25,6 +25,8 @@ use troupe_protocol::event::FlowEvent;
 use troupe_protocol::id::{ActorPath, NodeId};
 use troupe_protocol::routing::ToolOutcomes;
 use troupe_protocol::time::Timestamp;
+use troupe_runtime::blocking;
+use troupe_runtime::clock;
 use troupe_runtime::{Actor, ActorError, ChildSpec, Context, Mailbox, System};
 use troupe_store::replicated::nudge;
 use troupe_store::{Store, WriteError};
@@ -79,12 +81,12 @@ impl Outcomes {
         if let Some(tools) = self.view.load().get(server) {
             tools.values().for_each(|tally| of_server.add(*tally));
         }
-        of_server.tool_prior(now())
+        of_server.tool_prior(clock::now())
     }
 
     /// All tools of which something is known, by name.
     pub fn list(&self) -> Vec<ToolOutcomes> {
-        let (view, now) = (self.view.load(), now());
+        let (view, now) = (self.view.load(), clock::now());
         let tools = view
             .iter()
             .flat_map(|(server, tools)| tools.iter().map(move |(tool, tally)| (server, tool, tally)));
@@ -125,7 +127,7 @@ impl Outcomes {
     /// Reads all records again.
     async fn read(&self) {
         let kept = self.kept.clone();
-        if let Ok(view) = tokio::task::spawn_blocking(move || kept.read()).await {
+        if let Ok(view) = blocking(move || kept.read()).await {
             self.view.store(Arc::new(view));
         }
     }
@@ -220,7 +222,7 @@ impl Counter {
                 self.waiting
                     .entry(tool)
                     .or_default()
-                    .add(Tally::of(outcome, now()));
+                    .add(Tally::of(outcome, clock::now()));
             }
         }
     }
@@ -234,16 +236,12 @@ impl Counter {
     fn write(&mut self, ctx: &Context<Self>) {
         let (kept, mut waiting) = (self.outcomes.kept.clone(), std::mem::take(&mut self.waiting));
         ctx.spawn_to_self("write outcomes", async move {
-            if let Err(error) = kept.add(&mut waiting, now()).await {
+            if let Err(error) = kept.add(&mut waiting, clock::now()).await {
                 tracing::info!(%error, tools = waiting.len(), "cannot store the outcomes of calls yet");
             }
             OutcomesMessage::Written(waiting)
         });
     }
-}
-
-fn now() -> Timestamp {
-    jiff::Timestamp::now().into()
 }
 
 #[cfg(test)]

@@ -3,6 +3,7 @@
 use serde_json::json;
 use troupe_protocol::event::FlowStep;
 use troupe_runtime::SystemConfig;
+use troupe_runtime::clock;
 use troupe_runtime::testkit::{PATIENCE, eventually, start};
 use troupe_store::replicated::testkit::{join, part};
 
@@ -101,15 +102,15 @@ async fn stored_outcomes_are_not_counted_again() {
         server: "time".to_owned(),
         tool: tool.to_owned(),
     };
-    let once = Tally::of(Outcome::Succeeded, now());
+    let once = Tally::of(Outcome::Succeeded, clock::now());
     let mut waiting: HashMap<_, _> = [(tool("now"), once), (tool("then"), once)].into();
     log.refuse(Some(|| WriteError::NoQuorum {
         reason: String::new(),
     }));
-    assert!(kept.add(&mut waiting, now()).await.is_err());
+    assert!(kept.add(&mut waiting, clock::now()).await.is_err());
     assert_eq!(waiting.len(), 2);
     log.refuse(None);
-    kept.add(&mut waiting, now()).await.unwrap();
+    kept.add(&mut waiting, clock::now()).await.unwrap();
     assert!(waiting.is_empty());
     let counted: f64 = kept.read()["time"].values().map(|tally| tally.succeeded).sum();
     assert!((counted - 2.0).abs() < 0.01, "{counted}");

@@ -8,6 +8,7 @@ use std::sync::Arc;
 use serde::{Deserialize, Serialize};
 use troupe_protocol::server::ServerName;
 use troupe_runtime::Deadline;
+use troupe_runtime::blocking;
 use troupe_store::life_cycle::{Audit, LifeCycle, PersonalData, Restore};
 use troupe_store::replicated::{RECORD_BATCH_BYTES_MAX, WRITE_WITHIN};
 use troupe_store::{RecordBatch, ReplicatedTree, Store, TreeChange, TreeFeed, WriteError};
@@ -117,7 +118,7 @@ impl KeptTools {
     /// [`WriteError`] when a majority cannot be reached in time, or the disk fails; some may be kept then.
     pub async fn keep(&self, servers: Vec<(ServerName, Vec<Arc<ToolDocument>>)>) -> Result<(), WriteError> {
         let kept = self.clone();
-        let batches = tokio::task::spawn_blocking(move || kept.batches(&servers)).await;
+        let batches = blocking(move || kept.batches(&servers)).await;
         let batches = batches.map_err(|error| WriteError::NoQuorum {
             reason: error.to_string(),
         })??;

@@ -9,6 +9,7 @@ use base64::Engine;
 use base64::engine::general_purpose::STANDARD as BASE64;
 use serde::{Deserialize, Serialize};
 use troupe_runtime::Deadline;
+use troupe_runtime::blocking;
 use troupe_store::life_cycle::{Audit, LifeCycle, PersonalData, Restore};
 use troupe_store::replicated::{RECORD_BATCH_BYTES_MAX, WRITE_WITHIN};
 use troupe_store::{RecordBatch, ReplicatedTree, Store, StoreError, TreeFeed, WriteError};
@@ -106,7 +107,7 @@ impl KeptVectors {
         vectors_max: usize,
     ) -> Result<(), WriteError> {
         let kept = self.clone();
-        let others = tokio::task::spawn_blocking(move || kept.too_many(&wanted, vectors_max)).await;
+        let others = blocking(move || kept.too_many(&wanted, vectors_max)).await;
         let others = others.unwrap_or_else(|_| Ok(Vec::new()))?;
         for together in others.chunks(REMOVED_TOGETHER_MAX) {
             let mut batch = RecordBatch::default();

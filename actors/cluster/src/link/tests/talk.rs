@@ -13,6 +13,7 @@ use troupe_protocol::error::Code;
 use troupe_protocol::id::SpanId;
 use troupe_protocol::trace::TraceContext;
 use troupe_protocol::wire::MESSAGE_BYTES_MAX;
+use troupe_runtime::clock;
 
 use super::bed::{Bed, id, unhurried, within_s};
 use crate::identity::{
@@ -300,7 +301,7 @@ async fn a_newcomer_tries_the_next_member_despite_other_connections() {
         .identity(3)
         .invite(
             vec![starting.address.clone(), member.address.clone()],
-            jiff::Timestamp::now(),
+            clock::precise(),
             INVITATION_VALID_FOR,
         )
         .unwrap();
@@ -333,11 +334,7 @@ async fn a_newcomer_joins_over_the_node_port() {
     let one = bed.node(1).await;
     let (join, hash) = bed
         .identity(1)
-        .invite(
-            vec![one.address.clone()],
-            jiff::Timestamp::now(),
-            INVITATION_VALID_FOR,
-        )
+        .invite(vec![one.address.clone()], clock::precise(), INVITATION_VALID_FOR)
         .unwrap();
     one.links.enrol_with(Arc::new(Desk {
         token: hash,

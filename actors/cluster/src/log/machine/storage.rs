@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use openraft::storage::RaftStateMachine;
 use openraft::{OptionalSend, RaftSnapshotBuilder};
+use troupe_runtime::blocking;
 use troupe_store::StoreError;
 use troupe_store::replicated::ReplicatedSnapshot;
 
@@ -29,7 +30,7 @@ impl RaftStateMachine<Types> for Machine {
     {
         let entries: Vec<RaftEntry> = entries.into_iter().collect();
         let (inner, user) = (Arc::clone(&self.inner), self.user);
-        let applied = tokio::task::spawn_blocking(move || {
+        let applied = blocking(move || {
             let mut inner = inner.lock();
             if inner.user != user {
                 return Err(MachineError::Replaced);
@@ -100,7 +101,7 @@ impl Builder {
             self.meta = meta.clone();
             let machine = self.machine.clone();
             let build = move || machine.snapshots.build(meta, state?);
-            match tokio::task::spawn_blocking(build).await? {
+            match blocking(build).await? {
                 Err(SnapshotError::Store(StoreError::Overtaken { reason })) => {
                     tracing::warn!(reason, "recreating the log's snapshot");
                     tokio::time::sleep(BUILD_AGAIN_AFTER).await;

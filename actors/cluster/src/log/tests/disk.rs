@@ -8,6 +8,7 @@ use std::process::{Command, Stdio};
 use std::time::Duration;
 
 use troupe_protocol::error::{Code, Coded};
+use troupe_runtime::blocking;
 
 use super::world::{Node, World, unhurried};
 
@@ -76,7 +77,7 @@ fn is_readable(node: &Node, number: u32, value: &str) -> bool {
 async fn a_full_disk_is_reported_and_loses_no_acknowledged_write() {
     let folder = tempfile::tempdir().unwrap();
     let path = folder.path().to_owned();
-    let limited = tokio::task::spawn_blocking(move || {
+    let limited = blocking(move || {
         let script = format!("trap '' XFSZ; ulimit -f {LIMIT_BLOCKS}; exec \"$0\" \"$@\"");
         let child = Command::new("sh")
             .args(["-c", &script])

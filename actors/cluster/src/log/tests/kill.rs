@@ -9,6 +9,7 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 use std::sync::mpsc::sync_channel;
 use std::time::{Duration, Instant};
+use troupe_runtime::blocking;
 
 use super::super::*;
 use super::world::{World, unhurried, within};
@@ -112,7 +113,7 @@ async fn survives(members: u128, kills: u32) {
     for round in 0..kills {
         let lives = Duration::from_millis(random.u64(..400));
         let path = folder.path().to_owned();
-        let killed = tokio::task::spawn_blocking(move || run_and_kill(path, members, round, lives));
+        let killed = blocking(move || run_and_kill(path, members, round, lives));
         let before = acknowledged.len();
         acknowledged.extend(killed.await.unwrap());
         assert!(acknowledged.len() > before, "round {round}: nothing was written");

@@ -3,6 +3,7 @@
 use std::path::Path;
 
 use futures::future::join_all;
+use troupe_runtime::blocking;
 use troupe_store::power_cut::{Recording, cuts_wanted, seed};
 
 use super::super::LogSettings;
@@ -54,7 +55,7 @@ async fn acknowledged_writes_survive_power_cuts_of_all_nodes() {
     let folder = tempfile::tempdir().unwrap();
     let data = folder.path().join("data");
     std::fs::create_dir(&data).unwrap();
-    let recorded = tokio::task::spawn_blocking(move || {
+    let recorded = blocking(move || {
         let recording = Recording::of(&data, "log::tests::power::writer", FOLDER_VARIABLE, 300);
         let mut left = Vec::new();
         recording.cuts(cuts_wanted(12), seed(), |cut, folder, said| {

@@ -7,6 +7,7 @@ use openraft::storage::RaftLogStorage;
 use tokio::task::JoinSet;
 use tokio::time::Instant;
 use troupe_protocol::wire as encoding;
+use troupe_runtime::blocking;
 
 use super::super::raft::{RaftNode, Vote};
 use super::super::wire::{LogRequest, VoteAnswer};
@@ -32,7 +33,7 @@ fn clock_without_stalls() -> JoinSet<()> {
     clock.spawn(async {
         loop {
             // While a blocking task runs, a paused clock does not jump to the next timeout, as it would whenever a store writes.
-            let pause = tokio::task::spawn_blocking(|| std::thread::park_timeout(STEP));
+            let pause = blocking(|| std::thread::park_timeout(STEP));
             pause.await.unwrap();
             tokio::time::advance(STEP).await;
         }

@@ -6,6 +6,7 @@ use std::time::Duration;
 use troupe_policy::data_owner::{LocalErasure, ServiceError, failed};
 use troupe_policy::erasure::{self, Erasure};
 use troupe_protocol::time::Timestamp;
+use troupe_runtime::clock;
 use troupe_runtime::{
     Actor, ActorError, ActorPath, ChildSpec, Context, Deadline, Mailbox, NoMessage, System,
 };
@@ -111,7 +112,7 @@ async fn follow_one(removals: &Removals, key: &str, erasure: &Erasure) -> Result
 
 fn local_erasure(removals: &Removals, mut erasure: Erasure, removed_at: Timestamp) -> LocalErasure {
     // Not at the time of the request: a node without a majority may have served the user after that.
-    let now = jiff::Timestamp::now().into();
+    let now = clock::now();
     for held in erasure.names.clone() {
         erasure.end_name(&held.name, now);
     }

@@ -11,6 +11,7 @@ use std::time::Duration;
 use troupe_policy::data_owner::{ServiceError, failed};
 use troupe_policy::erasure::{self, Erasure};
 use troupe_protocol::access::ErasedUser;
+use troupe_runtime::clock;
 use troupe_runtime::{Deadline, boxed_future};
 use troupe_store::life_cycle::PersonalData;
 use troupe_store::replicated::WRITE_WITHIN;
@@ -70,7 +71,7 @@ impl Removals {
         for owner in self.owners.iter() {
             owner.erase(&erasure, &mut erased).await?;
         }
-        erasure.removed_at = Some(jiff::Timestamp::now().into());
+        erasure.removed_at = Some(clock::now());
         erasures.put(&key, &erasure).await.map_err(failed)?;
         erased.unfinished_nodes = wait_for_nodes(self, &key).await?;
         Ok(erased)

@@ -1,6 +1,7 @@
 //! A service that a user registers, checked before anything is written.
 
 use troupe_protocol::server::GrpcSource;
+use troupe_runtime::blocking;
 
 use super::error::DescriptorsError;
 use super::files::Files;
@@ -27,7 +28,7 @@ pub async fn prepare(source: &mut GrpcSource) -> Result<Prepared, DescriptorsErr
         (None, true) => return Ok(Prepared::default()),
         (text, _) => text,
     };
-    let reading = tokio::task::spawn_blocking(move || {
+    let reading = blocking(move || {
         let text = match text {
             Some(text) => text,
             None => compile_texts(protos)?,

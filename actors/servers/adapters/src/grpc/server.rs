@@ -15,6 +15,7 @@ use troupe_outbound::{BuiltinError, BuiltinServer, LocalCall};
 use troupe_protocol::access::Principal;
 use troupe_protocol::mcp::{Era, ProtocolVersion, ToolDescriptor};
 use troupe_protocol::upstream::{ServerInfo, UpstreamInfo};
+use troupe_runtime::blocking;
 use troupe_runtime::{Deadline, boxed_future};
 
 use super::call;
@@ -135,7 +136,7 @@ async fn reflected(service: &Service) -> Result<Methods, String> {
 async fn read(
     files: impl FnOnce() -> Result<(Files, Vec<String>), DescriptorsError> + Send + 'static,
 ) -> Result<Methods, String> {
-    let reading = tokio::task::spawn_blocking(move || {
+    let reading = blocking(move || {
         let (files, notes) = files()?;
         Methods::of(files.pool()?, notes)
     });

@@ -6,6 +6,7 @@ use std::collections::{BTreeMap, HashSet};
 
 use futures::future::join_all;
 use serde_json::{Map, Value, json};
+use troupe_runtime::blocking;
 use url::Url;
 
 use super::document::{
@@ -71,7 +72,7 @@ where
     let mut files = Files::new(root, url);
     loop {
         // Large documents take a while: not on a thread that others wait for.
-        let bundling = tokio::task::spawn_blocking(move || {
+        let bundling = blocking(move || {
             let (document, missing) = Bundler::run(&files);
             (files, document, missing)
         });

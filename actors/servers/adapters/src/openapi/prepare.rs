@@ -11,6 +11,7 @@ use troupe_outbound::caller_name;
 use troupe_outbound::http_client::{self, NotFetched, in_words};
 use troupe_protocol::server::OpenApiSource;
 use troupe_runtime::Deadline;
+use troupe_runtime::blocking;
 use url::Url;
 
 use super::bundle::bundle;
@@ -85,7 +86,7 @@ pub async fn prepare(source: &mut OpenApiSource, fetching: &Fetching) -> Result<
     let (text, mut notes) = in_one_piece(text, document_url.clone(), load).await?;
     let (base_url, schemes) = (source.base_url.clone(), schemes_with_credentials(source));
     let operations = source.operations.clone().unwrap_or_default();
-    let reading = tokio::task::spawn_blocking(move || {
+    let reading = blocking(move || {
         let read = read(&text, base_url, document_url.as_ref(), schemes, operations)?;
         Ok::<_, DocumentError>((text, read))
     });
@@ -112,7 +113,7 @@ where
     L: Fn(Url) -> F,
     F: Future<Output = Result<String, String>>,
 {
-    let parsing = tokio::task::spawn_blocking(move || {
+    let parsing = blocking(move || {
         let root = value_of(&text)?;
         let version = Version::of(&root)?;
         Ok::<_, DocumentError>((text, root, version))
@@ -124,7 +125,7 @@ where
         let text = text.trim_start_matches('\u{feff}').to_owned();
         return Ok((text, bundled.notes));
     }
-    let writing = tokio::task::spawn_blocking(move || {
+    let writing = blocking(move || {
         let mut root = Document::new(bundled.document)?.into_root();
         if version == Version::OpenApi32 {
             root["openapi"] = Value::from("3.1.1");
@@ -141,13 +142,13 @@ where
 /// [`DocumentError`].
 pub async fn check_credentials(text: String, source: &OpenApiSource) -> Result<(), DocumentError> {
     let schemes = schemes_with_credentials(source);
-    let checking = tokio::task::spawn_blocking(move || check_schemes(&Document::read(&text)?, schemes)).await;
+    let checking = blocking(move || check_schemes(&Document::read(&text)?, schemes)).await;
     checking.map_err(|_| DocumentError::Internal)?
 }
 
 /// The token endpoint of a document's flow with client credentials. The error is the reason why there is none.
 pub async fn token_url(text: Arc<str>, base_url: &str) -> Result<Url, String> {
-    let read = tokio::task::spawn_blocking(move || Document::read(&text)).await;
+    let read = blocking(move || Document::read(&text)).await;
     let document = read
         .unwrap_or(Err(DocumentError::Internal))
         .map_err(|error| error.to_string())?;

@@ -17,6 +17,7 @@ use troupe_protocol::health::HealthStatus;
 use troupe_protocol::server::{ServerName, Transport};
 use troupe_protocol::time::Timestamp;
 use troupe_registry::RegistryHandle;
+use troupe_runtime::clock;
 use troupe_runtime::{
     Actor, ActorError, ActorPath, ChildSpec, Context, Deadline, Intensity, Mailbox, StartChildError,
     SupervisorHandle, SupervisorSpec, System,
@@ -108,7 +109,7 @@ pub fn child(
             let next = |mut feed: TreeFeed| async move { feed.next().await.map(|_| ((), feed)) };
             futures::stream::unfold(feed, next).boxed()
         }),
-        now: || jiff::Timestamp::now().into(),
+        now: || clock::now(),
         cluster: cluster.clone(),
     };
     let (spec, keeper, board) = build(system, path, parts);

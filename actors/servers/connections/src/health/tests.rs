@@ -13,6 +13,7 @@ use troupe_protocol::health::HealthStatus::{self, Offline, Online};
 use troupe_protocol::jsonrpc::RawReply;
 use troupe_protocol::mcp::Era;
 use troupe_protocol::server::{ServerName, Transport};
+use troupe_runtime::clock;
 use troupe_runtime::{ActorPath, Root, System, SystemConfig, testkit};
 
 use super::keeper::{EnabledServers, Parts, Servers, build};
@@ -48,7 +49,7 @@ async fn health_of(bed: &Bed, servers: &[&str]) -> (HealthHandle, Root) {
         reach: Arc::new(bed.upstreams.clone()),
         connections: Arc::new(move || events.subscribe()),
         secrets: Arc::new(|| futures::stream::pending().boxed()),
-        now: || jiff::Timestamp::now().into(),
+        now: || clock::now(),
         cluster: alone(),
     };
     let (spec, keeper, board) = build(&system, ActorPath::new("node/health"), parts);

@@ -8,8 +8,8 @@ use std::time::{Duration, SystemTime};
 use sha2::{Digest, Sha256};
 use tempfile::TempDir;
 use tokio::io::AsyncWriteExt;
-use tokio::task::spawn_blocking;
 use troupe_outbound::http_client;
+use troupe_runtime::blocking;
 use url::Url;
 use zip::ZipArchive;
 
@@ -43,9 +43,7 @@ pub(super) async fn unpacked(source: &Source<'_>, bundles: &Path) -> Result<Path
             check(&hash, expected.as_deref())?;
             unpack_once(&file, bundles.join(hash))
         };
-        return spawn_blocking(unpacking)
-            .await
-            .map_err(|error| error.to_string())?;
+        return blocking(unpacking).await.map_err(|error| error.to_string())?;
     };
     let key = expected
         .clone()
@@ -69,9 +67,7 @@ pub(super) async fn unpacked(source: &Source<'_>, bundles: &Path) -> Result<Path
             let _ = fs::write(&fault, words);
         })
     };
-    spawn_blocking(unpacking)
-        .await
-        .map_err(|error| error.to_string())?
+    blocking(unpacking).await.map_err(|error| error.to_string())?
 }
 
 /// Removes bundles that no server has started for long, and what interrupted downloads have left. No server may run.

@@ -7,6 +7,7 @@ use serde::{Deserialize, Serialize};
 use troupe_outbound::runner::Tool;
 use troupe_protocol::server::{DateSource, InstalledPackage};
 use troupe_protocol::time::Timestamp;
+use troupe_runtime::clock;
 
 use super::super::versions;
 use super::{Installation, Settings, npm, uv};
@@ -37,7 +38,7 @@ pub(super) struct Release {
 
 impl Release {
     fn completed_at(&self) -> Option<Timestamp> {
-        Some(self.at?.plus(RELEASE_TAKES).min(jiff::Timestamp::now().into()))
+        Some(self.at?.plus(RELEASE_TAKES).min(clock::now()))
     }
 }
 

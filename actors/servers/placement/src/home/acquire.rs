@@ -11,16 +11,17 @@ use troupe_protocol::error::{Code, Coded};
 use troupe_protocol::id::NodeId;
 use troupe_protocol::server::ServerName;
 use troupe_runtime::Deadline;
+use troupe_runtime::clock;
+use troupe_runtime::try_blocking;
 use troupe_store::BlobId;
 use troupe_store::replicated::WRITE_WITHIN;
 
-use super::in_background;
 use super::transfer::open_archive;
 use crate::copies::archive;
 use crate::error::PlacementError;
 use crate::needs::{HomesInUse, Needs};
 use crate::record::{FilesRecord, HomeCopy};
-use crate::shared::{Shared, now};
+use crate::shared::Shared;
 use crate::wire::Question;
 
 /// How long a start waits for a placement, or for a node that has its files: longer than a failure takes to be noticed.
@@ -283,7 +284,7 @@ impl Shared {
                 format!("{name} has the files of the backup, on {node}."),
             )
         } else {
-            let age_s = (now().unix_ms() - copy.taken_at.unix_ms()).max(0) / 1_000;
+            let age_s = (clock::now().unix_ms() - copy.taken_at.unix_ms()).max(0) / 1_000;
             let text = format!(
                 "{name} goes on at {node} from a copy of its files that is {age_s} s old. If it changed them on {holder} after \
                  that, those changes are missing."
@@ -346,7 +347,7 @@ impl Shared {
         let blobs = self.blobs.clone();
         let copy = copy.clone();
         let to = to.to_owned();
-        in_background(move || Ok(archive::unpack(open_archive(&blobs, &folders, &copy)?, &to)?)).await
+        try_blocking(move || Ok(archive::unpack(open_archive(&blobs, &folders, &copy)?, &to)?)).await
     }
 
     pub(super) async fn discard_homes(
@@ -355,7 +356,7 @@ impl Shared {
         superseded: Vec<BlobId>,
     ) -> Result<(), PlacementError> {
         let folders = self.folders(name)?;
-        if let Some(place) = in_background(move || Ok(folders.discard_homes(&superseded)?)).await? {
+        if let Some(place) = try_blocking(move || Ok(folders.discard_homes(&superseded)?)).await? {
             let node = self.cluster.name_of(self.own);
             let text = format!(
                 "{name} had other files on {node} than those that it uses now. They were set aside in {place}."

@@ -10,10 +10,10 @@ use tempfile::TempDir;
 use troupe_protocol::server::ServerName;
 use troupe_protocol::time::Timestamp;
 use troupe_runtime::Deadline;
+use troupe_runtime::try_blocking;
 use troupe_store::BlobId;
 
 use super::folders::{Folders, link};
-use super::in_background;
 use super::transfer::write_archive;
 use crate::copies::archive::homes_in;
 use crate::copies::chunker::chunks_of;
@@ -145,7 +145,7 @@ impl Shared {
         let blobs = self.blobs.clone();
         let copy = copy.clone();
         let folder = folder.to_owned();
-        in_background(move || write_archive(&blobs, &index, &folder, &copy)).await
+        try_blocking(move || write_archive(&blobs, &index, &folder, &copy)).await
     }
 
     /// Makes the archive of a backup a copy on this node, in the layout that all members know.
@@ -163,7 +163,7 @@ impl Shared {
         }
         let archive = archive.to_owned();
         let blobs = self.blobs.clone();
-        in_background(move || {
+        try_blocking(move || {
             let mut file = File::open(&archive)?;
             let mut batch = blobs.batch();
             let mut index = CopyIndex::default();

@@ -9,15 +9,16 @@ use troupe_blobs::{BlobBatch, BlobService, Pins};
 use troupe_connections::upstream::{HomeProcesses, mapped_inodes};
 use troupe_protocol::server::ServerName;
 use troupe_protocol::time::Timestamp;
+use troupe_runtime::clock;
+use troupe_runtime::try_blocking;
 use troupe_store::BlobId;
 
-use super::in_background;
 use crate::copies::archive::Listing;
 use crate::copies::chunks::{CLOCK_TICK, Scan, SegmentCache};
 use crate::copies::index::{HomeVersion, write_list};
 use crate::copies::state::HomeState;
 use crate::error::PlacementError;
-use crate::shared::{Shared, now};
+use crate::shared::Shared;
 
 /// A copy is given up if it would pause the processes for longer.
 pub(super) const PAUSE_MAX: Duration = Duration::from_secs(10);
@@ -149,10 +150,10 @@ impl HomeReader<'_> {
             home: self.home.to_owned(),
             processes,
             is_paused,
-            taken_at: now(),
+            taken_at: clock::now(),
         };
         let mut cache = std::mem::take(&mut *self.cache);
-        let (capture, batch, cache) = in_background(move || {
+        let (capture, batch, cache) = try_blocking(move || {
             let mut batch = reading.blobs.batch();
             let capture = reading.read(&mut cache, &mut batch);
             Ok((capture, batch, cache))
@@ -200,5 +201,5 @@ impl Reading {
 }
 
 async fn finish(batch: BlobBatch) -> Result<Pins, PlacementError> {
-    in_background(move || Ok(batch.finish()?)).await
+    try_blocking(move || Ok(batch.finish()?)).await
 }

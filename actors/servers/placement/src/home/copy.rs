@@ -10,9 +10,10 @@ use troupe_protocol::id::NodeId;
 use troupe_protocol::server::ServerName;
 use troupe_protocol::text::shortened;
 use troupe_protocol::time::Timestamp;
+use troupe_runtime::clock;
+use troupe_runtime::try_blocking;
 
 use super::capture::{Capture, PAUSE_MAX, Patience};
-use super::in_background;
 use crate::copies::archive::Listing;
 use crate::copies::chunker::CHUNK_BYTES_AVERAGE;
 use crate::copies::index::{CopyIndex, HomeVersion, HomeVersions, read_list};
@@ -20,7 +21,7 @@ use crate::copies::state::{CopyState, Failure, HomeState, Look, Publishing};
 use crate::error::PlacementError;
 use crate::needs::Needs;
 use crate::record::{CopyLayout, FilesRecord, HomeCopy, Trouble};
-use crate::shared::{Shared, now};
+use crate::shared::Shared;
 use crate::wire::Question;
 
 /// The shortest time between two copies of a home.
@@ -161,7 +162,7 @@ impl Shared {
         let local = self.local(name);
         let folders = local.folders.read().await;
         let began = Instant::now();
-        let looked_at = now();
+        let looked_at = clock::now();
         let listing = self.list_home(name, home).await?;
         let rest = began.elapsed() * LOOK_SHARE;
         state.status.lock().bytes = listing.bytes;
@@ -221,7 +222,7 @@ impl Shared {
         let root = self.folders(name)?.homes();
         let home = home.to_owned();
         let bytes_max = self.home_bytes_max;
-        in_background(move || Ok(Listing::of_home(&root, &home, bytes_max)?)).await
+        try_blocking(move || Ok(Listing::of_home(&root, &home, bytes_max)?)).await
     }
 
     /// An estimate. A first version counts as nothing, so that the changes after it do not wait.
@@ -234,7 +235,7 @@ impl Shared {
             return Ok(0);
         };
         let blobs = self.blobs.clone();
-        let earlier = in_background(move || Ok(read_list(&blobs, &list).unwrap_or_default())).await?;
+        let earlier = try_blocking(move || Ok(read_list(&blobs, &list).unwrap_or_default())).await?;
         let earlier: HashSet<_> = earlier.into_iter().collect();
         let changed = capture.chunks.iter().filter(|id| !earlier.contains(id));
         Ok((changed.count() * CHUNK_BYTES_AVERAGE) as u64)
@@ -273,7 +274,9 @@ impl Shared {
             return Ok(());
         };
         let mut after = held.files.clone();
-        after.revertible.take_if(|revertible| revertible.until < now());
+        after
+            .revertible
+            .take_if(|revertible| revertible.until < clock::now());
         let homes = self.home_states(name, &state)?;
         let has_all_sizes = homes.values().all(|home| home.status.lock().last_look.is_some());
         if state.bytes() > self.home_bytes_max {
@@ -336,7 +339,7 @@ impl Shared {
             return Ok(());
         }
         let mut copy = self
-            .store_copy(name, &index, copied_at.unwrap_or_else(now))
+            .store_copy(name, &index, copied_at.unwrap_or_else(clock::now))
             .await?;
         if copy.layout == CopyLayout::Archive {
             publishing.not_before = Some(Instant::now() + time_to_send(copy.bytes));

@@ -7,11 +7,11 @@ use std::time::SystemTime;
 
 use troupe_blobs::BlobService;
 use troupe_connections::upstream::Owner;
+use troupe_runtime::try_blocking;
 use troupe_store::BlobId;
 use troupe_store::files::remove_foreign_folder;
 
 use super::folders::{SET_ASIDE, copies_in, copy_in, entries};
-use super::in_background;
 use super::snapshot::SNAPSHOTS;
 use crate::copies::archive::homes_in;
 use crate::copies::index::CopyIndex;
@@ -120,7 +120,7 @@ impl Shared {
             let needs = name.as_ref().and_then(|name| self.needs(name));
             let clearing = unwanted.clone();
             let needed = needs.as_ref().and_then(Needs::needed_copy).cloned();
-            let is_in_needed = in_background(move || clearing.clear(&folder, needed.as_ref())).await?;
+            let is_in_needed = try_blocking(move || clearing.clear(&folder, needed.as_ref())).await?;
             if let Some(needs) = needs.filter(|_| is_in_needed) {
                 is_done = false;
                 self.drop_unrenewable_copy(&needs).await?;
@@ -131,7 +131,7 @@ impl Shared {
             let folders = [entries(&root.join(SET_ASIDE))?, entries(&root.join(SNAPSHOTS))?].concat();
             Ok(folders.iter().try_for_each(|homes| unwanted.remove_from(homes))?)
         };
-        in_background(set_aside).await?;
+        try_blocking(set_aside).await?;
         Ok(is_done)
     }
 

@@ -4,10 +4,12 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use troupe_runtime::Deadline;
+use troupe_runtime::Ticker;
+use troupe_runtime::try_blocking;
 use troupe_store::files::remove_foreign_folder;
 use troupe_store::replicated::WRITE_WITHIN;
 
-use super::{in_background, snapshot};
+use super::snapshot;
 use crate::error::PlacementError;
 use crate::shared::Shared;
 
@@ -15,8 +17,9 @@ const LOOK_EVERY: Duration = Duration::from_secs(60);
 
 /// Never returns.
 pub(crate) async fn run(shared: Arc<Shared>) {
+    let mut ticker = Ticker::new(LOOK_EVERY);
     loop {
-        tokio::time::sleep(LOOK_EVERY).await;
+        ticker.tick().await;
         if let Err(error) = delete_expired(&shared).await {
             tracing::debug!(%error, "cannot delete the belongings of removed servers and users yet");
         }
@@ -40,7 +43,7 @@ pub(crate) async fn delete_expired(shared: &Shared) -> Result<(), PlacementError
         // This node may have missed a restore.
         registry.linearized_view(Deadline::within(WRITE_WITHIN)).await?;
         if !registry.keeps_folder(name) {
-            in_background(move || Ok(remove_foreign_folder(&folder)?)).await?;
+            try_blocking(move || Ok(remove_foreign_folder(&folder)?)).await?;
             shared.blobs.sweep_soon();
         }
     }
@@ -48,7 +51,7 @@ pub(crate) async fn delete_expired(shared: &Shared) -> Result<(), PlacementError
         registry.set_aside().delete_expired().await?;
     }
     if let Some(all) = shared.upstreams.folder_named(snapshot::SNAPSHOTS) {
-        in_background(move || Ok(snapshot::delete_expired(&all)?)).await?;
+        try_blocking(move || Ok(snapshot::delete_expired(&all)?)).await?;
     }
     Ok(())
 }

@@ -13,6 +13,7 @@ use rustix::fs::{CWD, RenameFlags, renameat_with};
 use tempfile::{NamedTempFile, TempDir};
 use troupe_protocol::server::ServerName;
 use troupe_protocol::time::Timestamp;
+use troupe_runtime::clock;
 use troupe_store::BlobId;
 use troupe_store::files::remove_foreign_folder;
 use troupe_store::files::sync_folder;
@@ -20,7 +21,7 @@ use troupe_store::files::sync_folder;
 use crate::copies::archive::Listing;
 use crate::error::PlacementError;
 use crate::record::{CopyLayout, HomeCopy};
-use crate::shared::{Shared, now};
+use crate::shared::Shared;
 
 pub(super) const SET_ASIDE: &str = ".set-aside";
 const COPIES: &str = "copies";
@@ -125,7 +126,7 @@ impl Folders {
 
     /// Moves a folder with homes to where nothing deletes it. Returns its path, and the same within the data folder.
     pub(super) fn set_aside(&self, homes: &Path) -> io::Result<(PathBuf, String)> {
-        let name = format!("{}.{}", self.server, now().unix_ms());
+        let name = format!("{}.{}", self.server, clock::now().unix_ms());
         let folder = self.folder.with_file_name(SET_ASIDE);
         fs::create_dir_all(&folder)?;
         fs::rename(homes, folder.join(&name))?;

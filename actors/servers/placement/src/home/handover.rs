@@ -6,15 +6,16 @@ use std::time::Duration;
 use futures::{StreamExt, TryStreamExt};
 use troupe_blobs::Pins;
 use troupe_protocol::server::ServerName;
+use troupe_runtime::clock;
+use troupe_runtime::try_blocking;
 
 use super::capture::Patience;
-use super::in_background;
 use crate::copies::index::{CopyIndex, HomeVersion, HomeVersions};
 use crate::copies::state::HomeState;
 use crate::error::PlacementError;
 use crate::needs::Needs;
 use crate::record::{FilesRecord, HomeCopy};
-use crate::shared::{Shared, now};
+use crate::shared::Shared;
 
 const PATIENCE: Patience = Patience {
     wait: Duration::from_secs(2),
@@ -102,7 +103,7 @@ impl Shared {
         name: &ServerName,
         files: Option<&FilesRecord>,
     ) -> Result<HomeCopy, PlacementError> {
-        let taken_at = now();
+        let taken_at = clock::now();
         let state = self.copy_state(name, files.map_or(0, |files| files.claims));
         let mut recorded = CopyIndex::default();
         if let Some(files) = files {
@@ -207,7 +208,7 @@ impl Shared {
             return Ok(());
         }
         let blobs = self.blobs.clone();
-        in_background(move || {
+        try_blocking(move || {
             if folders.remove_copies_except(needs.needed_copy()) {
                 blobs.sweep_soon();
             }

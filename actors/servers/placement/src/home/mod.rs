@@ -31,10 +31,3 @@ pub use backup::{SavedHome, SavedHomes};
 pub use snapshot::HomeSnapshots;
 
 use crate::error::PlacementError;
-
-/// Runs work on files outside the async threads.
-async fn in_background<T: Send + 'static>(
-    work: impl FnOnce() -> Result<T, PlacementError> + Send + 'static,
-) -> Result<T, PlacementError> {
-    tokio::task::spawn_blocking(work).await.map_err(io::Error::from)?
-}

@@ -5,14 +5,15 @@ use std::time::Duration;
 use troupe_protocol::api::Severity;
 use troupe_protocol::server::ServerName;
 use troupe_runtime::Deadline;
+use troupe_runtime::clock;
+use troupe_runtime::try_blocking;
 use troupe_store::replicated::WRITE_WITHIN;
 
-use super::in_background;
 use crate::copies::archive;
 use crate::copies::index::{ArchiveReader, HomeVersion, HomeVersions};
 use crate::error::PlacementError;
 use crate::record::{CopyLayout, HomeCopy, Revertible};
-use crate::shared::{Shared, now};
+use crate::shared::Shared;
 use crate::wire::Question;
 
 const REVERTIBLE_FOR: Duration = Duration::from_hours(7 * 24);
@@ -55,7 +56,7 @@ impl Shared {
         let revertible = oldest.map(|taken_at| Revertible {
             copy: copy.id.clone(),
             taken_at,
-            until: now().plus(REVERTIBLE_FOR),
+            until: clock::now().plus(REVERTIBLE_FOR),
         });
         Ok(Some(CopyDuringCall { revertible }))
     }
@@ -102,7 +103,7 @@ impl Shared {
 
         let blobs = self.blobs.clone();
         let unpacked = folders.temporary()?;
-        let unpacked = in_background(move || {
+        let unpacked = try_blocking(move || {
             blobs.check_space(versions.iter().map(|version| version.bytes).sum())?;
             archive::unpack(ArchiveReader::of(&blobs, &versions)?, unpacked.path())?;
             Ok(unpacked)

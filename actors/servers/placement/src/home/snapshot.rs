@@ -10,14 +10,15 @@ use std::time::Duration;
 
 use troupe_protocol::server::{ServerEntry, ServerName};
 use troupe_protocol::time::Timestamp;
+use troupe_runtime::clock;
+use troupe_runtime::try_blocking;
 use troupe_sandbox::copy_missing;
 use troupe_store::files::remove_foreign_folder;
 use troupe_store::files::sync_folder;
 
 use super::folders::{Folders, entries};
-use super::in_background;
 use crate::error::PlacementError;
-use crate::shared::{Shared, now};
+use crate::shared::Shared;
 
 pub(super) const SNAPSHOTS: &str = ".upgrades";
 const KEPT_FOR: Duration = Duration::from_hours(7 * 24);
@@ -92,7 +93,7 @@ impl HomeSnapshots {
     async fn copy(&self, homes: PathBuf, to: Timestamp) -> Result<(), PlacementError> {
         let unfinished = self.shared.upstreams.temporary_folder()?;
         let snapshot = self.folder(to);
-        in_background(move || {
+        try_blocking(move || {
             let is_wanted = |path: &Path| path.components().count() != 2 || !path.ends_with("tmp");
             copy_missing(&homes, unfinished.path(), u64::MAX, &is_wanted)?;
             #[cfg(target_os = "linux")]
@@ -110,7 +111,7 @@ impl HomeSnapshots {
 pub(super) fn delete_expired(all: &Path) -> io::Result<()> {
     for snapshot in entries(all)? {
         let taken_at_ms = snapshot.extension().and_then(|time| time.to_str()?.parse().ok());
-        if taken_at_ms.is_some_and(|ms| Timestamp::from_unix_ms(ms).plus(KEPT_FOR) < now()) {
+        if taken_at_ms.is_some_and(|ms| Timestamp::from_unix_ms(ms).plus(KEPT_FOR) < clock::now()) {
             remove_foreign_folder(&snapshot)?;
         }
     }
@@ -125,7 +126,7 @@ mod tests {
     fn a_snapshot_stays_for_seven_days() {
         let all = tempfile::tempdir().unwrap();
         let snapshots = [167, 169].map(|hours| {
-            let taken_at = now().minus(Duration::from_hours(hours));
+            let taken_at = clock::now().minus(Duration::from_hours(hours));
             all.path().join(format!("notes.2.{}", taken_at.unix_ms()))
         });
         snapshots.iter().try_for_each(fs::create_dir).unwrap();

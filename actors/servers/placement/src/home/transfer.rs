@@ -9,10 +9,10 @@ use troupe_blobs::{BlobError, BlobOwner, BlobService, Pins};
 use troupe_protocol::cluster::ClusterFormat;
 use troupe_protocol::server::ServerName;
 use troupe_protocol::time::Timestamp;
+use troupe_runtime::try_blocking;
 use troupe_store::BlobId;
 
 use super::folders::{Folders, indexes_in, unfinished_in};
-use super::in_background;
 use crate::copies::archive::Digesting;
 use crate::copies::index::{ArchiveReader, CopyIndex, HomeVersion, read_list};
 use crate::error::PlacementError;
@@ -44,9 +44,9 @@ impl Shared {
             is_outdated: false,
         };
         if !self.has_chunked_copies() {
-            return in_background(move || write_archive(&blobs, &index, &folders.copies(), &copy)).await;
+            return try_blocking(move || write_archive(&blobs, &index, &folders.copies(), &copy)).await;
         }
-        in_background(move || {
+        try_blocking(move || {
             let mut batch = blobs.batch();
             copy.id = index.write(&mut batch)?;
             let _pins = batch.finish()?;
@@ -81,7 +81,7 @@ impl Shared {
         let lists = Vec::from_iter(self.read_index(copy).await?.lists());
         pins.merge(self.blobs.fetch_all(&lists, &nodes).await?);
         let blobs = self.blobs.clone();
-        let reading = in_background(move || {
+        let reading = try_blocking(move || {
             let mut chunks = BTreeSet::new();
             for list in &lists {
                 chunks.extend(read_list(&blobs, list)?);
@@ -92,14 +92,14 @@ impl Shared {
         pins.merge(self.blobs.fetch_all(&chunks, &nodes).await?);
         let folders = self.folders(server)?;
         let id = copy.id.clone();
-        in_background(move || folders.keep_index(&id)).await?;
+        try_blocking(move || folders.keep_index(&id)).await?;
         Ok(pins)
     }
 
     pub(super) async fn read_index(&self, copy: &HomeCopy) -> Result<CopyIndex, PlacementError> {
         let blobs = self.blobs.clone();
         let id = copy.id.clone();
-        in_background(move || CopyIndex::read(&blobs, &id)).await
+        try_blocking(move || CopyIndex::read(&blobs, &id)).await
     }
 
     /// On the holder: the index of the copy in the record, unless this node has lost a part of it.
@@ -116,7 +116,7 @@ impl Shared {
         };
         let blobs = self.blobs.clone();
         let id = copy.id.clone();
-        let reading = in_background(move || {
+        let reading = try_blocking(move || {
             let index = CopyIndex::read(&blobs, &id)?;
             for list in index.lists() {
                 if !read_list(&blobs, &list)?.iter().all(|chunk| blobs.has(chunk)) {

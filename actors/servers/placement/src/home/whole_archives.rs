@@ -8,10 +8,10 @@ use futures::StreamExt;
 use tokio::io::{AsyncReadExt, AsyncSeekExt, AsyncWriteExt};
 use troupe_protocol::id::NodeId;
 use troupe_protocol::server::ServerName;
+use troupe_runtime::try_blocking;
 use troupe_store::BlobId;
 
 use super::folders::{renew, unfinished_in};
-use super::in_background;
 use crate::error::PlacementError;
 use crate::record::HomeCopy;
 use crate::shared::Shared;
@@ -90,5 +90,5 @@ impl Shared {
 
 async fn id_of(archive: &Path) -> Result<BlobId, PlacementError> {
     let path = archive.to_owned();
-    in_background(move || Ok(BlobId::of_reader(File::open(path)?)?)).await
+    try_blocking(move || Ok(BlobId::of_reader(File::open(path)?)?)).await
 }

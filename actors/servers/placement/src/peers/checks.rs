@@ -12,6 +12,7 @@ use tokio::task::JoinSet;
 use tokio::time::Instant;
 use troupe_protocol::server::{ServerEntry, ServerName};
 use troupe_runtime::Deadline;
+use troupe_runtime::blocking;
 
 use crate::shared::Shared;
 
@@ -147,7 +148,7 @@ fn find(shared: &Shared, entry: &ServerEntry) -> impl Future<Output = Findings> 
     async move {
         let has_home = move || folders.is_ok_and(|folders| folders.has_home_of(registered_at));
         Findings {
-            has_home_folder: tokio::task::spawn_blocking(has_home).await.unwrap_or(false),
+            has_home_folder: blocking(has_home).await.unwrap_or(false),
             cannot_run: upstreams.cannot_run(&name).await,
         }
     }

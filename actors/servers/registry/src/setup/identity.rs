@@ -6,6 +6,7 @@ use std::sync::Arc;
 use troupe_protocol::access::{SecretName, SecretTemplate, User};
 use troupe_protocol::cluster::ClusterFormat;
 use troupe_protocol::server::{Operation, ServerName};
+use troupe_runtime::clock;
 use troupe_secrets::vault::ACCOUNTS;
 use troupe_store::life_cycle::ServerRemoval;
 use troupe_store::replicated::LooseRecord;
@@ -16,7 +17,6 @@ use crate::draft::{LOCAL_NAMESPACE, local_manifest, seal};
 use crate::error::RegistryError;
 use crate::record::ServerRecord;
 use crate::set_aside::{Reason, SetAside};
-use crate::shell::now;
 use crate::state::{request_restart, updated};
 
 const FORMER_NAMES_MAX: usize = 8;
@@ -35,7 +35,7 @@ impl RegistryDraft {
         let mut record = ServerRecord::clone(self.state.get(old)?);
         self.check_rename(&record)?;
         let (description, former_manifest) = (self.description(old), record.manifest_name().to_owned());
-        let mut removal = self.state.remove(old, now())?;
+        let mut removal = self.state.remove(old, clock::now())?;
         if former_manifest == format!("{LOCAL_NAMESPACE}{old}") {
             let [from, to] = [old, new].map(|name| local_manifest(name, None, None));
             for version in &mut record.versions {
@@ -82,7 +82,7 @@ impl RegistryDraft {
             .cloned()
             .collect();
         (record.name, record.operation, record.own_secrets) = (new.clone(), operation, own_secrets);
-        let mut change = updated(record, now());
+        let mut change = updated(record, clock::now());
         change.forgets.extend(forgotten);
         self.take(new.as_str(), change)?;
 
@@ -211,8 +211,8 @@ impl RegistryDraft {
                 self.take_belongings();
                 record.operation.folder.clone_from(&offer.folder);
             }
-            request_restart(&mut record.operation, now());
-            self.take(name.as_str(), updated(record, now()))?;
+            request_restart(&mut record.operation, clock::now());
+            self.take(name.as_str(), updated(record, clock::now()))?;
         }
         let left = self.belongings.bring_back(&self.state, offer).map_err(failed)?;
         if !left.is_empty() {

@@ -10,6 +10,7 @@ use tokio::sync::broadcast;
 use troupe_protocol::server::ServerName;
 use troupe_protocol::time::Timestamp;
 use troupe_protocol::virtual_server::{VirtualDefinition, VirtualItem, VirtualKind, VirtualSummary};
+use troupe_runtime::clock;
 use troupe_runtime::{Mailbox, Reply};
 use troupe_store::apply_changes::apply_here;
 use troupe_store::{ReplicatedTree, Store};
@@ -44,7 +45,7 @@ impl VirtualServer {
                 ..definition
             },
             name,
-            updated_at: jiff::Timestamp::now().into(),
+            updated_at: clock::now(),
             updated_by: by.to_owned(),
         })
     }

@@ -44,6 +44,7 @@ use crate::{Store, StoreError, files};
 
 pub(crate) use live::LiveEngine;
 use live::Pause;
+use troupe_runtime::blocking;
 
 pub(crate) const DRAFT_FOLDER: &str = "store.compacting";
 pub(crate) const REPLACED_FOLDER: &str = "store.replaced";
@@ -92,7 +93,7 @@ impl Store {
                 refuse_little_space(store.folder())
             })
         };
-        let outcome = tokio::task::spawn_blocking(work).await;
+        let outcome = blocking(work).await;
         outcome.map_err(|error| failed(self.folder(), error.into()))?
     }
 

@@ -26,6 +26,7 @@ use troupe_protocol::{
     cluster::Generation,
     id::{ActorPath, NodeId},
 };
+use troupe_runtime::clock;
 use troupe_runtime::{ActorError, Deadline, Root, SupervisorSpec, System, SystemConfig};
 use ulid::Ulid;
 
@@ -87,7 +88,7 @@ impl NodePair {
         let one = LinkedNode::start(Arc::clone(&founder)).await?;
         one.links.enrol_with(Arc::new(AdmitAll));
         let addresses = vec![one.address.to_string()];
-        let (join, _) = founder.invite(addresses, jiff::Timestamp::now(), INVITATION_VALID_FOR)?;
+        let (join, _) = founder.invite(addresses, clock::precise(), INVITATION_VALID_FOR)?;
         let applicant = Applicant {
             node: to,
             name: "two".parse()?,

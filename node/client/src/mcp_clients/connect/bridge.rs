@@ -85,10 +85,8 @@ impl Bridge {
         out: mpsc::Sender<Vec<u8>>,
     ) -> Result<Self, CliError> {
         // No timeout for responses: the node limits calls and streams.
-        let http = reqwest::Client::builder()
-            .no_gzip()
+        let http = crate::system::http_builder()
             .connect_timeout(CONNECT_TIMEOUT)
-            .no_proxy()
             .build()
             .map_err(|error| CliError::Failed(format!("cannot create an HTTP client: {error}")))?;
         Ok(Self {

@@ -244,7 +244,7 @@ pub async fn upgrade(client: &Client, args: UpgradeArgs, output: Output) -> Resu
 /// A day stands for its end in UTC.
 fn date(text: &str) -> Result<Timestamp, String> {
     if text == "now" {
-        return Ok(jiff::Timestamp::now().into());
+        return Ok(crate::system::now().into());
     }
     let time = text.parse().or_else(|_| format!("{text}T23:59:59Z").parse());
     time.map_err(|_| {

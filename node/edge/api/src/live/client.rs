@@ -21,6 +21,7 @@ use troupe_protocol::{
     live::{LiveEvent, LiveRequest, LiveTopic},
     server::Audience,
 };
+use troupe_runtime::Ticker;
 
 use super::{approvals, documents, lagged, shown, text_of};
 use crate::live_channels::Text;
@@ -105,8 +106,7 @@ impl Client {
 
     /// Serves the client until either side closes the connection; returns the reason if the node closes it.
     async fn converse(&mut self, socket: &mut WebSocket) -> Option<(u16, &'static str)> {
-        let mut ping = interval(PING_INTERVAL);
-        ping.set_missed_tick_behavior(MissedTickBehavior::Delay);
+        let mut ping = Ticker::immediate(PING_INTERVAL);
         let stopping = self.state.stopping.clone();
         let mut changes = self.state.access.policy().changes();
         loop {

@@ -13,6 +13,7 @@ use tokio_util::{
 use troupe_edge::{ApiError, ApiResult, peer};
 use troupe_protocol::{access::Principal, cluster::MemberState, error::Code, id::NodeId};
 use troupe_runtime::Deadline;
+use troupe_runtime::Ticker;
 
 use crate::state::ApiState;
 
@@ -28,6 +29,7 @@ pub async fn listen(state: &ApiState) {
     let mut followed: BTreeSet<NodeId> = BTreeSet::new();
     let mut topics = Vec::new();
     let mut following = JoinSet::new();
+    let mut ticker = Ticker::new(LOOK_INTERVAL);
     loop {
         let watched = state.live.elsewhere.watched();
         if watched != topics {
@@ -47,7 +49,7 @@ pub async fn listen(state: &ApiState) {
                 });
             }
         }
-        tokio::time::sleep(LOOK_INTERVAL).await;
+        ticker.tick().await;
         while let Some(ended) = following.try_join_next() {
             match ended {
                 Ok(node) => followed.remove(&node),

@@ -26,6 +26,7 @@ use troupe_protocol::{
     server::{Audience, ServerName},
 };
 use troupe_registry::RegistryEvent;
+use troupe_runtime::Ticker;
 use troupe_runtime::{Actor, ActorError, ActorPath, ChildSpec, Context, Mailbox};
 
 pub use client::*;
@@ -193,8 +194,9 @@ async fn look_at_actors(state: &ApiState) {
 
 /// In a task of its own, because it asks other nodes, which may be slow.
 async fn look_at_status(state: &ApiState) {
+    let mut ticker = Ticker::new(STATUS_INTERVAL);
     loop {
-        tokio::time::sleep(STATUS_INTERVAL).await;
+        ticker.tick().await;
         if state.live.status.receiver_count() == 0 {
             continue;
         }

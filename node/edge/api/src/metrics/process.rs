@@ -1,11 +1,12 @@
 //! The process, under the names that common dashboards expect, and under the older names of Troupe.
 
 use std::time::Duration;
+use troupe_runtime::clock;
 
 use super::Figures;
 
 pub(super) fn add(figures: &mut Figures, uptime: Duration) {
-    let started = jiff::Timestamp::now().as_millisecond() as f64 / 1e3 - uptime.as_secs_f64();
+    let started = clock::unix_ms() as f64 / 1e3 - uptime.as_secs_f64();
     figures.gauge(
         "process_start_time_seconds",
         "Start time of the process, in seconds since 1970",

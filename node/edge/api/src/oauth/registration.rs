@@ -10,6 +10,7 @@ use http::StatusCode;
 use secrecy::ExposeSecret;
 use serde_json::{Value, json};
 use troupe_identity::client::{ClientMetadata, site_of};
+use troupe_runtime::clock;
 use url::Url;
 
 use super::error::{Kind, OauthError};
@@ -29,7 +30,7 @@ pub async fn register(
     }
     let (id, secret) = state.access.register_client(metadata).await?;
     client["client_id"] = json!(id);
-    client["client_id_issued_at"] = json!(jiff::Timestamp::now().as_second());
+    client["client_id_issued_at"] = json!(clock::unix_s());
     client["grant_types"] = json!(["authorization_code", "refresh_token"]);
     client["response_types"] = json!(["code"]);
     if let Some(secret) = secret {

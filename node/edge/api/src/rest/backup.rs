@@ -25,6 +25,7 @@ use troupe_protocol::{
     api::{BACKUP_KEY_HEADER, KeyRenamed, Restored},
     error::Code,
 };
+use troupe_runtime::blocking;
 use troupe_secrets::vault::BackupKey;
 use troupe_store::files;
 use utoipa::IntoParams;
@@ -86,7 +87,7 @@ async fn back_up(
     let prepared = prepared?;
     let name = format!("troupe-{}.backup", prepared.origin().position);
     let (pieces, body) = mpsc::channel(PIECES_WAITING_MAX);
-    tokio::task::spawn_blocking(move || {
+    blocking(move || {
         if let Err(error) = prepared.write(Outgoing(&pieces)) {
             tracing::warn!(%error, "backup download incomplete");
             let _ = pieces.blocking_send(Err(io::Error::other(error.to_string()))); // the client may have left
@@ -231,7 +232,7 @@ fn wrong_key() -> ApiError {
 /// Stores the body in a file, because it may be larger than the memory.
 async fn receive(state: &ApiState, request: Request) -> ApiResult<File> {
     let folder = state.backups.store.folder().to_owned();
-    let made = tokio::task::spawn_blocking(move || files::nameless(&folder)).await;
+    let made = blocking(move || files::nameless(&folder)).await;
     let made = made.map_err(|error| ApiError::new(Code::Internal, error.to_string()))?;
     let mut file = tokio::fs::File::from_std(made.map_err(|error| unusable(&error))?);
     let (mut pieces, mut size_bytes) = (request.into_body().into_data_stream(), 0_u64);

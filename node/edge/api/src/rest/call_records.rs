@@ -20,6 +20,7 @@ use troupe_protocol::{
     error::Code,
     id::NodeId,
 };
+use troupe_runtime::clock;
 use utoipa_axum::{router::OpenApiRouter, routes};
 
 use crate::state::ApiState;
@@ -129,7 +130,7 @@ async fn show_call_record(
     };
     let id: CallRecordId = id.parse().map_err(|_| missing())?;
     let reads_all = state.reads_records(&caller.principal);
-    if !reads_all && jiff::Timestamp::now().as_millisecond() - ended_ms(id) > CALLS_AGE_MS_MAX {
+    if !reads_all && clock::unix_ms() - ended_ms(id) > CALLS_AGE_MS_MAX {
         return Err(missing());
     }
     let records = records(&state)?;

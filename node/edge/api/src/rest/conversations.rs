@@ -5,7 +5,6 @@ use std::time::Duration;
 use axum::{Json, extract::State, response::IntoResponse};
 use http::StatusCode;
 use serde_json::{Value, json};
-use tokio::task::spawn_blocking;
 use troupe_conversation::{ConversationError, MessageDetails};
 use troupe_edge::extract::OptionalJson;
 use troupe_edge::{ApiError, ApiJson, ApiPath, ApiQuery, ApiResult, Caller};
@@ -20,6 +19,7 @@ use troupe_protocol::{
     id::ConversationId,
 };
 use troupe_runtime::Deadline;
+use troupe_runtime::blocking;
 use utoipa_axum::{router::OpenApiRouter, routes};
 
 use crate::state::ApiState;
@@ -107,7 +107,7 @@ async fn list_conversations(
         }
         Some(search) => {
             let conversations = state.conversations.clone();
-            let searching = spawn_blocking(move || conversations.search(&search, &caller.principal));
+            let searching = blocking(move || conversations.search(&search, &caller.principal));
             searching
                 .await
                 .map_err(|error| ApiError::new(Code::Internal, error.to_string()))??

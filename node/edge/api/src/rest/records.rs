@@ -8,6 +8,7 @@ use troupe_protocol::{
     error::Code,
     record::{ExportedRecord, UnreadableRecord},
 };
+use troupe_runtime::try_blocking;
 use utoipa_axum::{router::OpenApiRouter, routes};
 
 use crate::state::ApiState;
@@ -29,7 +30,7 @@ async fn list_records(
     ApiQuery(query): ApiQuery<PageQuery>,
 ) -> ApiResult<Json<Page<UnreadableRecord>>> {
     let store = state.store.clone();
-    let mut records = in_background(move || Ok(store.unreadable_records()?)).await?;
+    let mut records = try_blocking(move || Ok(store.unreadable_records()?)).await?;
     if let Some(search) = &query.search {
         records
             .retain(|record| record.tree.contains(search.as_str()) || record.key.contains(search.as_str()));
@@ -56,7 +57,7 @@ async fn export_record(
     ApiPath((tree, key)): ApiPath<(String, String)>,
 ) -> ApiResult<Json<ExportedRecord>> {
     let (store, subject) = (state.store.clone(), format!("{tree}/{key}"));
-    let exported = in_background(move || Ok(store.export_unreadable(&tree, &key)?)).await;
+    let exported = try_blocking(move || Ok(store.export_unreadable(&tree, &key)?)).await;
     let outcome = exported.as_ref().map_err(|error| error.problem());
     state.audit(&caller, "record.export", &subject, &outcome);
     exported.map(Json)
@@ -81,11 +82,4 @@ async fn remove_record(
     audited.ended(&removed);
     removed?;
     Ok(StatusCode::NO_CONTENT)
-}
-
-async fn in_background<T: Send + 'static>(
-    work: impl FnOnce() -> ApiResult<T> + Send + 'static,
-) -> ApiResult<T> {
-    let done = tokio::task::spawn_blocking(work).await;
-    done.map_err(|error| ApiError::new(Code::Internal, error.to_string()))?
 }

@@ -2,6 +2,7 @@
 
 use troupe_protocol::access::{KeyInfo, UserId};
 use troupe_protocol::api::{Remedy, Warning, WarningScope};
+use troupe_runtime::clock;
 
 use crate::state::ApiState;
 
@@ -16,7 +17,7 @@ pub(crate) fn cautions(state: &ApiState, users: &[UserId]) -> Vec<String> {
 }
 
 fn stopped(state: &ApiState) -> impl Iterator<Item = KeyInfo> {
-    let now = jiff::Timestamp::now().into();
+    let now = clock::now();
     let mut keys = state.access.list();
     keys.retain(|key| {
         key.sponsor.is_some() && key.grant.is_none() && key.expires_at.is_none_or(|end| end > now)

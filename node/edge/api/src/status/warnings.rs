@@ -12,6 +12,7 @@ use troupe_protocol::{
     record::UnreadableRecord,
     server::ServerName,
 };
+use troupe_runtime::clock;
 use troupe_runtime::warnings::warnings;
 
 use super::cluster::warnings_of;
@@ -41,7 +42,7 @@ pub fn own_warnings(state: &ApiState, reports: &[ActorReport]) -> Vec<Warning> {
     warnings.extend(state.events.webhook_warning());
     warnings.extend(state.events.delivery_warnings());
     match &state.certificates {
-        Some(certificates) => warnings.extend(certificates.warnings(jiff::Timestamp::now())),
+        Some(certificates) => warnings.extend(certificates.warnings(clock::precise())),
         None => warnings.extend(state.config.edge.is_unencrypted().then(unencrypted_warning)),
     }
     warnings.extend(unreadable_warning(

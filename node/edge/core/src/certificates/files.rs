@@ -9,6 +9,9 @@ use std::{
 use jiff::Timestamp;
 use secrecy::{ExposeSecret, SecretString};
 use troupe_config::{ConfigError, TlsConfig, read_secret_file};
+use troupe_runtime::Tick;
+use troupe_runtime::blocking;
+use troupe_runtime::clock;
 use troupe_runtime::{Actor, ActorError, ActorPath, ChildSpec, Context, Mailbox, System};
 
 use super::{Certificate, CertificateStore};
@@ -55,7 +58,7 @@ impl CertificateFiles {
     fn install(&self, contents: Contents, store: &CertificateStore) -> Result<(), ConfigError> {
         let key = contents.key.expose_secret().as_bytes();
         let installed = Certificate::from_pem(&contents.chain, key)
-            .and_then(|certificate| store.install(certificate, Timestamp::now()));
+            .and_then(|certificate| store.install(certificate, clock::precise()));
         let is_new = installed.map_err(|error| {
             let TlsConfig {
                 certificate_file,
@@ -106,7 +109,7 @@ impl Changes {
 /// Messages of the actor.
 #[derive(Debug, strum::IntoStaticStr)]
 pub enum ReloadMessage {
-    Read,
+    Read(Tick),
 }
 
 /// Reloads changed certificate files. Its state is cached.
@@ -136,22 +139,21 @@ impl Actor for Reload {
     const KIND: &'static str = "certificate";
 
     async fn started(&mut self, ctx: &Context<Self>) -> Result<(), ActorError> {
-        ctx.send_after(READ_INTERVAL, ReloadMessage::Read);
+        ctx.every(READ_INTERVAL, ReloadMessage::Read);
         Ok(())
     }
 
     async fn handle(&mut self, message: ReloadMessage, ctx: &Context<Self>) -> Result<(), ActorError> {
         match message {
-            ReloadMessage::Read => {
+            ReloadMessage::Read(_tick) => {
                 let files = self.files.clone();
-                let read = tokio::task::spawn_blocking(move || files.read()).await?;
+                let read = blocking(move || files.read()).await?;
                 if self.changes.is_due(&read)
                     && let Err(error) = read.and_then(|contents| self.files.install(contents, &self.store))
                 {
                     tracing::warn!(%error, "new TLS certificate refused; the previous certificate stays in use");
                     self.store.report(error.to_string());
                 }
-                ctx.send_after(READ_INTERVAL, ReloadMessage::Read);
                 Ok(())
             }
         }

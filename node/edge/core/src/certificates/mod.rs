@@ -18,6 +18,7 @@ use rustls::{
 use secrecy::{ExposeSecret, SecretString};
 use troupe_certificates::{CertificateTarget, Challenges};
 use troupe_protocol::api::{CertificateStatus, Remedy, Severity, Warning, WarningScope};
+use troupe_runtime::clock;
 
 use certificate::challenge_key;
 pub use certificate::{Certificate, CertificateError};
@@ -173,7 +174,7 @@ impl CertificateStore {
 impl CertificateTarget for CertificateStore {
     fn install(&self, chain: &str, key: &SecretString) -> Result<(), String> {
         let certificate = Certificate::from_pem(chain.as_bytes(), key.expose_secret().as_bytes());
-        let installed = certificate.and_then(|certificate| self.install(certificate, Timestamp::now()));
+        let installed = certificate.and_then(|certificate| self.install(certificate, clock::precise()));
         installed.map(drop).map_err(|error| error.to_string())
     }
 
@@ -218,7 +219,7 @@ mod tests {
     #[test]
     fn an_expired_replacement_is_refused() {
         let store = CertificateStore::default();
-        let now = Timestamp::now();
+        let now = clock::precise();
         store.install(certificate(), now).unwrap();
         let expired = Certificate {
             expires_at: now - SignedDuration::from_hours(1),
@@ -235,7 +236,7 @@ mod tests {
             let (chain, key) = pair(names);
             let certificate = Certificate::from_pem(chain.as_bytes(), key.as_bytes()).unwrap();
             let store = CertificateStore::default();
-            store.install(certificate, Timestamp::now()).unwrap();
+            store.install(certificate, clock::precise()).unwrap();
             store.url(listen.parse().unwrap())
         };
         let name = ["*.example.org", "a.example.org"];
@@ -249,7 +250,7 @@ mod tests {
     #[test]
     fn warnings_name_expiry_and_refusals() {
         let store = CertificateStore::default();
-        let now = Timestamp::now();
+        let now = clock::precise();
         let days = |days: i64| SignedDuration::from_hours(24 * days);
         let expected = [
             (15, 90, ""),

@@ -22,6 +22,7 @@ use troupe_protocol::{
     routing::ModelState,
     trace::Outcome,
 };
+use troupe_runtime::Ticker;
 use troupe_runtime::trace::new_correlation_id;
 
 use super::{
@@ -123,8 +124,7 @@ impl Client {
     }
 
     async fn converse(&mut self, socket: &mut WebSocket) -> Ended {
-        let mut ping = interval(PING_INTERVAL);
-        ping.set_missed_tick_behavior(MissedTickBehavior::Delay);
+        let mut ping = Ticker::immediate(PING_INTERVAL);
         let stopping = self.state.stopping.clone();
         let mut changes = self.state.access.policy().changes();
         let session = Box::new(self.talk.session.clone());

@@ -29,6 +29,7 @@ use troupe_protocol::{
         },
     },
 };
+use troupe_runtime::clock;
 use ulid::Ulid;
 
 use self::{place::ResponsePlace, teller::Head};
@@ -223,7 +224,7 @@ fn head(request: &ResponseRequest, prompt_bytes: u64) -> Head {
     let usual = ResponseOptions::default();
     Head {
         model: request.model.clone(),
-        created_at: jiff::Timestamp::now().as_second(),
+        created_at: clock::unix_s(),
         previous_response_id: request.previous_response_id.clone(),
         prompt_bytes,
         options: ResponseOptions {

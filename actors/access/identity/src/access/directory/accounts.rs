@@ -4,10 +4,11 @@ use std::collections::HashMap;
 use std::time::{Duration, Instant};
 
 use troupe_protocol::access::{Account, Principal, Role, User, UserId};
+use troupe_runtime::clock;
 
 use super::proofs::Standing;
 use super::{DirectoryMessage, ProofTerms, Statement};
-use crate::access::{Access, AccessError, AccessHandle, now};
+use crate::access::{Access, AccessError, AccessHandle};
 
 /// How long a request with a token waits until its statement is stored. Tokens also work at a node that cannot write.
 const STORED_WITHIN: Duration = Duration::from_secs(2);
@@ -58,7 +59,7 @@ impl Access {
         };
         self.change(|access, batch| {
             let directory = access.state.directory();
-            let Some(mut met) = directory.met(statement, report.terms, now()) else {
+            let Some(mut met) = directory.met(statement, report.terms, clock::now()) else {
                 return Ok(Noted::Nothing);
             };
             if directory.user(met.user.id).is_none() && access.kept.directory.is_barred(met.user.id)? {
@@ -136,7 +137,7 @@ impl AccessHandle {
             {
                 let account = Account {
                     id: format!("{:032x}", id.as_ulid().0),
-                    until: now(),
+                    until: clock::now(),
                     terms: String::new(),
                     groups: proof.groups,
                     claims: proof.claims,
@@ -195,7 +196,8 @@ impl AccessHandle {
             _ => return Err(AccessError::AccountWithoutRole { user: name() }),
         };
         let is_exceeded = |age_max: Duration| {
-            u128::try_from(now().unix_ms() - at.unix_ms()).is_ok_and(|age_ms| age_ms >= age_max.as_millis())
+            u128::try_from(clock::now().unix_ms() - at.unix_ms())
+                .is_ok_and(|age_ms| age_ms >= age_max.as_millis())
         };
         match age_max().is_some_and(is_exceeded) {
             true => Err(AccessError::ProofTooOld { user: name(), at }),

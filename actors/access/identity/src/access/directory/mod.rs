@@ -27,6 +27,7 @@ use troupe_protocol::access::{
     AccessDefault, AccessRule, Group, NewAccessRule, NewGroup, NewUser, Principal, Role, RuleCaller, RuleId,
     User, UserId, UserPatch,
 };
+use troupe_runtime::clock;
 
 pub(super) use accounts::Reported;
 pub use messages::DirectoryMessage;
@@ -43,7 +44,7 @@ use troupe_store::RecordBatch;
 use super::state::AccessState;
 use super::storage::AccessTrees;
 use super::token::{Token, TokenKind};
-use super::{Access, AccessError, now};
+use super::{Access, AccessError};
 
 impl Access {
     pub(super) async fn handle_directory(&mut self, message: DirectoryMessage) {
@@ -100,7 +101,7 @@ impl Access {
         by: &Principal,
     ) -> Result<User, AccessError> {
         self.change(|access, batch| {
-            let user = access.state.directory().new_user(&new, &by.name, now())?;
+            let user = access.state.directory().new_user(&new, &by.name, clock::now())?;
             let id = account.unwrap_or(user.id);
             access
                 .kept
@@ -132,7 +133,7 @@ impl Access {
             let mut changed = Vec::new();
             let user = directory.user_named(name)?;
             for known in directory.rules.values() {
-                match directory.rule_after_erasure(known, user, now()) {
+                match directory.rule_after_erasure(known, user, clock::now()) {
                     None => {
                         access.kept.directory.remove_rule(batch, known.id);
                         changed.push(format!("{} is removed", known.id));
@@ -168,11 +169,15 @@ impl Access {
             let invitation = InvitationRecord {
                 hash: token.hash(),
                 user_id: user.id,
-                created_at: now(),
+                created_at: clock::now(),
             };
             access.kept.directory.require_user(batch, user.id)?;
             access.kept.directory.put_invitation(batch, &invitation)?;
-            for hash in access.state.directory().outdated_invitations(user.id, now()) {
+            for hash in access
+                .state
+                .directory()
+                .outdated_invitations(user.id, clock::now())
+            {
                 access.kept.directory.remove_invitation(batch, hash);
             }
             Ok(())
@@ -208,7 +213,7 @@ impl Access {
 
     async fn put_group(&mut self, new: NewGroup, by: &Principal) -> Result<Group, AccessError> {
         self.change(|access, batch| {
-            let group = access.state.directory().group(&new, &by.name, now())?;
+            let group = access.state.directory().group(&new, &by.name, clock::now())?;
             access.kept.directory.put_group(batch, &group)?;
             Ok(group)
         })
@@ -233,7 +238,7 @@ impl Access {
             let rule = access
                 .state
                 .directory()
-                .new_rule(&new, &key_names, &by.name, now())?;
+                .new_rule(&new, &key_names, &by.name, clock::now())?;
             // Owners have been checked for the servers of the new rule only.
             let is_foreign = |known: &&AccessRule| !known.definition.servers.iter().all(is_checked);
             if let Some(known) = access.state.directory().rules.get(&rule.id).filter(is_foreign) {
@@ -361,7 +366,7 @@ impl AccessTrees {
         gone: &RuleCaller,
     ) -> Result<(), AccessError> {
         state.directory().check_unnamed(gone)?;
-        for rule in state.directory().owner_rules_without(gone, now()) {
+        for rule in state.directory().owner_rules_without(gone, clock::now()) {
             self.directory.put_rule(batch, &rule)?;
         }
         Ok(())
@@ -379,7 +384,7 @@ impl AccessTrees {
         for hash in codes {
             self.remove_code(batch, hash);
         }
-        for hash in state.directory().outdated_invitations(user, now()) {
+        for hash in state.directory().outdated_invitations(user, clock::now()) {
             self.directory.remove_invitation(batch, hash);
         }
     }

@@ -8,12 +8,13 @@ use troupe_protocol::access::{
     User, UserKind, UserPatch,
 };
 use troupe_protocol::setup::{GroupSetup, Setup, UserSetup};
+use troupe_runtime::clock;
 use troupe_store::RecordBatch;
 
 use super::state::opening;
 use crate::access::state::{AccessState, check_name};
 use crate::access::storage::AccessTrees;
-use crate::access::{AccessError, AccessHandle, now};
+use crate::access::{AccessError, AccessHandle};
 
 const DERIVED_NAME_CHARS_MAX: usize = 56;
 
@@ -158,7 +159,7 @@ impl DirectoryDraft {
             audits: Some(wanted.audits),
             plans: Some(wanted.plans),
         };
-        let group = self.state.directory().group(&new, by, now())?;
+        let group = self.state.directory().group(&new, by, clock::now())?;
         if self.state.directory().groups.get(name) != Some(&group) {
             self.kept.directory.put_group(&mut self.batch, &group)?;
             self.state.directory_mut().groups.insert(new.name, group);
@@ -293,7 +294,7 @@ impl DirectoryDraft {
             groups: wanted.groups.clone(),
             account: None,
         };
-        self.state.directory().new_user(&new, by, now())
+        self.state.directory().new_user(&new, by, clock::now())
     }
 
     fn add_user(&mut self, user: User, wanted: &UserSetup) -> Result<(), AccessError> {
@@ -404,7 +405,7 @@ impl DirectoryDraft {
             RuleCaller::Key(name) => Some(name.as_str()),
             _ => None,
         });
-        let rule = directory.rule_after(known, &wanted, &keys.collect(), by, now())?;
+        let rule = directory.rule_after(known, &wanted, &keys.collect(), by, clock::now())?;
         // A name alone must not open anything.
         let is_same = known.is_some_and(|known| known.definition.is_same_as(&wanted));
         let rule = opening(rule, if is_same { &[] } else { opens });
@@ -508,7 +509,7 @@ impl DirectoryDraft {
     /// Changes the rules of owners as the batch does when this user or group is removed.
     fn follow_owner_rules(&mut self, gone: &RuleCaller) {
         let directory = self.state.directory_mut();
-        for rule in directory.owner_rules_without(gone, now()) {
+        for rule in directory.owner_rules_without(gone, clock::now()) {
             directory.rules.insert(rule.id, rule);
         }
     }

@@ -10,12 +10,13 @@ use secrecy::SecretString;
 use serde::{Deserialize, Serialize};
 use tokio::sync::Mutex;
 use troupe_protocol::time::Timestamp;
+use troupe_runtime::clock;
 use troupe_store::life_cycle::{Audit, LifeCycle, PersonalData, Restore};
 use troupe_store::{RecordBatch, ReplicatedTree, Store, StoreError};
 use ulid::Ulid;
 
 use crate::access::token::{Token, TokenHash, TokenKind};
-use crate::access::{AccessError, AccessHandle, now};
+use crate::access::{AccessError, AccessHandle};
 use crate::client_metadata::ClientMetadata;
 
 const CLIENTS_TREE: &str = "oauth_clients";
@@ -173,7 +174,7 @@ impl AccessHandle {
         let client = RegisteredClient {
             metadata,
             secret: secret.as_ref().map(Token::hash),
-            used_at: now(),
+            used_at: clock::now(),
         };
         let mut batch = RecordBatch::default();
         self.kept.clients.add(&mut batch, &id, &client, NEW_CLIENTS_MAX)?;
@@ -189,11 +190,11 @@ impl AccessHandle {
         if !is_of_registration(id) {
             return Ok(None);
         }
-        if let Some(client) = self.kept.clients.get(id, now())? {
+        if let Some(client) = self.kept.clients.get(id, clock::now())? {
             return Ok(Some(client));
         }
         self.await_records().await?;
-        Ok(self.kept.clients.get(id, now())?)
+        Ok(self.kept.clients.get(id, clock::now())?)
     }
 }
 

@@ -10,11 +10,12 @@ use sha2::{Digest, Sha256};
 use troupe_policy::KeyFacts;
 use troupe_protocol::access::{Grant, KeyId, KeyInfo, Principal};
 use troupe_runtime::Reply;
+use troupe_runtime::clock;
 
 use super::key::NewGrant;
 use super::tokens::{ACCESS_TTL, AuthenticatedClient, CodeTerms, Exchange, Presented, Refusal};
 use crate::access::token::{Token, TokenHash, TokenKind};
-use crate::access::{AccessError, AccessHandle, AccessMessage, now};
+use crate::access::{AccessError, AccessHandle, AccessMessage};
 use crate::client_metadata::ClientMetadata;
 
 /// The lengths of a PKCE verifier (RFC 7636, section 4.1).
@@ -69,7 +70,7 @@ impl AccessHandle {
         token: &str,
         admits: impl FnOnce(&Grant) -> bool,
     ) -> Option<Arc<Principal>> {
-        self.view.load().authenticate_grant(token, admits, now())
+        self.view.load().authenticate_grant(token, admits, clock::now())
     }
 
     /// The key that a person would create by this grant.

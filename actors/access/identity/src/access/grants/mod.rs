@@ -23,6 +23,7 @@ use secrecy::SecretString;
 use troupe_policy::audit::{Act, NewAuditEvent};
 use troupe_protocol::access::{KeyId, KeyInfo, Principal};
 use troupe_runtime::acting;
+use troupe_runtime::clock;
 use troupe_store::{RecordBatch, StoreError};
 
 pub(super) use clients::ClientTree;
@@ -36,7 +37,7 @@ pub use tokens::{AuthenticatedClient, CodeTerms};
 use super::own_keys::KeyKind;
 use super::state::KeyRecord;
 use super::token::{Token, TokenKind};
-use super::{Access, AccessError, now};
+use super::{Access, AccessError};
 use tokens::{Ending, Exchange, Refusal};
 
 /// The most grants that end in one round of tidying, during which other changes wait.
@@ -90,9 +91,12 @@ impl Access {
         let info = self
             .change(|access, batch| {
                 let key = access.key_of_grant(by, new)?;
-                let tokens = TokensRecord::new(key.hash, code.hash(), terms.clone(), now());
+                let tokens = TokensRecord::new(key.hash, code.hash(), terms.clone(), clock::now());
                 access.kept.tokens.put_into(batch, &key.id.to_string(), &tokens)?;
-                access.kept.clients.note_use(batch, &new.grant.client_id, now())?;
+                access
+                    .kept
+                    .clients
+                    .note_use(batch, &new.grant.client_id, clock::now())?;
                 access.put_new_key(batch, &key)
             })
             .await?;
@@ -115,13 +119,13 @@ impl Access {
                 {
                     return Err(Refusal::OtherClient.into());
                 }
-                if key.has_expired(now()) || access.state.principal_of_key(&key).is_none() {
+                if key.has_expired(clock::now()) || access.state.principal_of_key(&key).is_none() {
                     return Err(Refusal::Inactive.into());
                 }
-                match tokens.exchange(exchange, now()) {
+                match tokens.exchange(exchange, clock::now()) {
                     Ok(()) => {
                         access.kept.tokens.put_into(batch, &id.to_string(), &tokens)?;
-                        access.kept.clients.note_use(batch, client_id, now())?;
+                        access.kept.clients.note_use(batch, client_id, clock::now())?;
                         if exchange.verifies_client()
                             && let Some(consent) = &mut key.consent
                         {
@@ -158,7 +162,7 @@ impl Access {
     pub(super) async fn tidy_grants(&mut self) -> Result<(), AccessError> {
         for id in self
             .state
-            .lapsed_grants(now())
+            .lapsed_grants(clock::now())
             .into_iter()
             .take(GRANTS_TIDIED_MAX)
         {
@@ -169,7 +173,7 @@ impl Access {
                     return Ok(());
                 };
                 // Another node may have renewed the tokens meanwhile.
-                if let Some(ending) = Ending::of(&key, tokens.as_ref(), now()) {
+                if let Some(ending) = Ending::of(&key, tokens.as_ref(), clock::now()) {
                     access.remove_grant(batch, &key, ending);
                 }
                 Ok(())

@@ -1,6 +1,7 @@
 //! No claim is split, cut or dropped in a way that grants more.
 
 use troupe_protocol::access::Principal;
+use troupe_runtime::clock;
 
 use super::*;
 
@@ -51,6 +52,6 @@ async fn all_groups_count_or_the_token_is_refused() {
     let claims = server.claims_with("groups", json!(vec!["x".repeat(100); 400]));
     let refused = server
         .settings()
-        .principal(claims.as_object().unwrap(), "", now());
+        .principal(claims.as_object().unwrap(), "", clock::now());
     assert!(refused.unwrap_err().to_string().contains("exceed 32768 bytes"));
 }

@@ -8,6 +8,7 @@ use http::{HeaderMap, Method, StatusCode};
 use reqwest::{Certificate, Client, redirect};
 use secrecy::{ExposeSecret, SecretString};
 use serde::Deserialize;
+use troupe_outbound::http_client;
 use troupe_outbound::http_client::{body_of, in_words};
 use troupe_protocol::address::is_on_this_machine;
 use troupe_protocol::retry::{Backoff, retry_after};
@@ -94,17 +95,11 @@ impl VaultClient {
     /// # Errors
     /// When the CA file cannot be used.
     pub fn new(settings: &VaultServerSettings) -> Result<Self, String> {
-        // The provider is the process's; a second installation fails and changes nothing.
-        let _ = rustls::crypto::ring::default_provider().install_default();
-        let mut builder = Client::builder().no_gzip()
-            .user_agent(concat!("troupe/", env!("CARGO_PKG_VERSION")))
+        let mut builder = http_client::builder_for(&settings.url).no_gzip()
             .connect_timeout(CONNECT_TIMEOUT)
             .pool_idle_timeout(IDLE_TIMEOUT)
             // The token is for this server only.
             .redirect(redirect::Policy::none());
-        if is_on_this_machine(&settings.url) {
-            builder = builder.no_proxy();
-        }
         if let Some(file) = &settings.ca_file {
             let unusable = |reason: String| {
                 format!(

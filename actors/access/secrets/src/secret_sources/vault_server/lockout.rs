@@ -11,6 +11,7 @@ use http::StatusCode;
 use jiff::Timestamp;
 use sha2::{Digest, Sha256};
 use tokio::sync::Mutex;
+use troupe_runtime::clock;
 
 use super::client::Answer;
 use crate::secret_sources::SourceFailure;
@@ -58,7 +59,7 @@ impl LockoutGuard {
         let mut rejection = self.0.lock().await;
         if let Some(last) = &*rejection
             && last.credentials == credentials
-            && Timestamp::now() < last.until
+            && clock::precise() < last.until
         {
             return Err(last.failure.clone());
         }
@@ -68,7 +69,7 @@ impl LockoutGuard {
             StatusCode::FORBIDDEN => "The role may be in a lockout: see `vault read sys/locked-users`",
             _ => return Ok(answer),
         };
-        let until = next_attempt(Timestamp::now());
+        let until = next_attempt(clock::precise());
         let failure = SourceFailure::Unavailable(format!(
             "the login at {path} failed ({}). {cause}. The node tries again when `secret_id_file` is saved, or at {until}",
             answer.reason()

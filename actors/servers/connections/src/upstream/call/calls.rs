@@ -28,6 +28,7 @@ use troupe_protocol::mcp::{LogLevel, Profile};
 use troupe_protocol::server::ServerName;
 use troupe_protocol::time::Timestamp;
 use troupe_protocol::upstream::{CallId, CallInFlight};
+use troupe_runtime::clock;
 
 use crate::upstream::failure::Failure;
 use crate::upstream::to_client::questions::QuestionsTo;
@@ -224,7 +225,7 @@ impl CallTable {
         let (cancel, cancelled) = oneshot::channel();
         let (id, began) = (next_call_id(), Instant::now());
         let call_is_own = call.principal.is_none();
-        let since = jiff::Timestamp::now().into();
+        let since = clock::now();
         let entry = Entry {
             call,
             caller,

@@ -18,6 +18,7 @@ use troupe_protocol::mcp::{Era, LogLevel};
 use troupe_protocol::server::{Audience, ServerName, Transport};
 use troupe_protocol::time::Timestamp;
 use troupe_protocol::upstream::{StartProgress, UpstreamInfo, UpstreamState};
+use troupe_runtime::clock;
 
 use troupe_cluster::shared_status::SharedStatus;
 use troupe_cluster::{ActorLocation, ClusterHandle};
@@ -260,7 +261,7 @@ impl PooledServer {
         let pooled_server = Arc::downgrade(self);
         let on_step = move |step| {
             if let Some(pooled_server) = pooled_server.upgrade() {
-                let progress = StartProgress::new(step, jiff::Timestamp::now().into());
+                let progress = StartProgress::new(step, clock::now());
                 *pooled_server.start_progress.lock() = Some(progress);
                 pooled_server.share_state();
             }

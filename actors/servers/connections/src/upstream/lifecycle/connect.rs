@@ -8,6 +8,7 @@ use troupe_adapters::openapi::{Access, Document, OpenApiServer};
 use troupe_outbound::{BuiltinServer, ConnectOptions, EraPolicy, caller_name, http_client};
 use troupe_protocol::mcp::{Era, Profile, method};
 use troupe_protocol::upstream::UpstreamInfo;
+use troupe_runtime::blocking;
 use troupe_runtime::{Deadline, boxed_future};
 
 use super::greeting::{PendingRefusal, greet_http, greet_stdio, initialize_sse};
@@ -422,8 +423,7 @@ async fn read_openapi(
         ca_certificate: dependencies.options.ca_certificate.clone(),
         ..Access::clone(access)
     };
-    let reading =
-        tokio::task::spawn_blocking(move || OpenApiServer::new(&Document::read(&document)?, &access));
+    let reading = blocking(move || OpenApiServer::new(&Document::read(&document)?, &access));
     let read = reading
         .await
         .map_err(|error| Failure::Protocol(error.to_string()))?;

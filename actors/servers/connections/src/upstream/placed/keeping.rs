@@ -8,6 +8,7 @@ use std::time::Duration;
 use tokio::time::Instant;
 use troupe_protocol::cluster::{Address, MemberState, Membership};
 use troupe_protocol::id::NodeId;
+use troupe_runtime::Ticker;
 
 use crate::upstream::call::connection_pool::UpstreamConnectionPool;
 use troupe_runtime::Deadline;
@@ -73,8 +74,9 @@ pub(in crate::upstream) async fn keep_processes(connection_pool: &UpstreamConnec
         movable_since: BTreeMap::new(),
     };
     let mut written = None;
+    let mut ticker = Ticker::new(LOOK_EVERY);
     loop {
-        tokio::time::sleep(LOOK_EVERY).await;
+        ticker.tick().await;
         let membership = cluster.membership();
         let kept = membership.kept.get(&keeper.own).cloned().unwrap_or_default();
         let is_complete = keeper.expected(&membership).len() == membership.eligible().count();

@@ -15,6 +15,7 @@ use troupe_protocol::id::NodeId;
 use troupe_protocol::mcp::ListKind;
 use troupe_protocol::server::ServerName;
 use troupe_protocol::upstream::{LogLine, UpstreamInfo, UpstreamState};
+use troupe_runtime::Ticker;
 use troupe_sandbox::Refusal;
 
 use crate::upstream::call::connection_pool::UpstreamConnectionPool;
@@ -206,8 +207,9 @@ impl RemoteServerStatus {
 /// Sends the last lines of all logs to the other nodes, which keep them when this node ends. Never returns.
 pub(in crate::upstream) async fn share_logs(connection_pool: &UpstreamConnectionPool) {
     let mut sizes = HashMap::new();
+    let mut ticker = Ticker::new(LOGS_SHARED_EVERY);
     loop {
-        tokio::time::sleep(LOGS_SHARED_EVERY).await;
+        ticker.tick().await;
         let membership = connection_pool.cluster.membership();
         if membership.members.len() < 2 {
             continue;

@@ -10,6 +10,7 @@ use troupe_protocol::cluster::{ClusterFormat, FormatError};
 use troupe_protocol::server::{ServerName, Sharing};
 use troupe_protocol::upstream::UpstreamInfo;
 use troupe_runtime::Deadline;
+use troupe_runtime::clock;
 use troupe_secrets::vault::{VaultError, VaultHandle};
 use troupe_store::life_cycle::{Audit, LifeCycle, PersonalData, Restore};
 use troupe_store::{RecordBatch, ReplicatedTree, Store, StoreError, WriteError};
@@ -183,7 +184,7 @@ impl StoredSessions {
         let record = SessionRecord {
             owner: owner.to_owned(),
             registered_at_ms: self.registered_at_ms(server),
-            stored_at_ms: now_ms(),
+            stored_at_ms: clock::unix_ms(),
             sealed: self.vault.seal_text(&purpose(key), clear)?,
         };
         Ok(self.tree.put_into(batch, key, &record)?)
@@ -269,7 +270,7 @@ pub(in crate::upstream) async fn remove_unused(sessions: Option<Arc<StoredSessio
         }
         let records = sessions.tree.scan_versioned("").flatten();
         let unused: Vec<_> = records
-            .filter(|(_, record)| now_ms() - record.value.stored_at_ms > UNUSED_KEPT_MS)
+            .filter(|(_, record)| clock::unix_ms() - record.value.stored_at_ms > UNUSED_KEPT_MS)
             .collect();
         for (key, record) in unused {
             let mut batch = RecordBatch::default();
@@ -285,8 +286,4 @@ pub(in crate::upstream) async fn remove_unused(sessions: Option<Arc<StoredSessio
 
 fn purpose(key: &str) -> String {
     format!("server session {key}")
-}
-
-fn now_ms() -> i64 {
-    jiff::Timestamp::now().as_millisecond()
 }

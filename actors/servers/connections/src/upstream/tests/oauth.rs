@@ -17,6 +17,7 @@ use serde_json::{Value, json};
 use sha2::{Digest, Sha256};
 use tokio::net::TcpListener;
 use tokio::task::JoinHandle;
+use troupe_outbound::http_client;
 use troupe_protocol::error::Code;
 use troupe_protocol::jsonrpc::RawReply;
 use troupe_protocol::server::Transport;
@@ -287,7 +288,7 @@ fn register_at(bed: &Bed, server: &Running) {
 /// Opens the login page like a browser, and returns the callback of the authorization server.
 async fn agree(url: &str) -> Fields {
     let _ = rustls::crypto::ring::default_provider().install_default();
-    let browser = reqwest::Client::builder()
+    let browser = http_client::builder()
         .redirect(reqwest::redirect::Policy::none())
         .no_proxy()
         .build()

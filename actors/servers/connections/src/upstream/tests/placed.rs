@@ -16,6 +16,7 @@ use troupe_protocol::mcp::{ClientCapabilities, ListKind, Profile, method};
 use troupe_protocol::observe::ActorCommand;
 use troupe_protocol::server::{Audience, Sharing};
 use troupe_protocol::upstream::UpstreamState;
+use troupe_runtime::blocking;
 use troupe_runtime::{Deadline, testkit};
 
 use super::bed::*;
@@ -178,7 +179,7 @@ async fn while_the_clock_stands<T>(work: impl Future<Output = T>) -> T {
     tokio::time::pause();
     // A paused clock does not jump to the next timeout while a blocking task runs.
     let (_working, ended) = std::sync::mpsc::sync_channel::<()>(1);
-    let patience = tokio::task::spawn_blocking(move || ended.recv_timeout(testkit::PATIENCE));
+    let patience = blocking(move || ended.recv_timeout(testkit::PATIENCE));
     let output = tokio::select! {
         output = work => Some(output),
         _ = patience => None,

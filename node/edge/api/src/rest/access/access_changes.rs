@@ -19,6 +19,7 @@ use troupe_protocol::{
     virtual_server::VirtualKind,
 };
 use troupe_registry::VirtualServer;
+use troupe_runtime::blocking;
 use utoipa::IntoParams;
 use utoipa_axum::{router::OpenApiRouter, routes};
 
@@ -70,7 +71,7 @@ async fn preview_access(
         AccessChange::Default(new) => records.default = default_after(&state, &before, new),
     }
     let known = known(&state, &caller.principal, &before, named);
-    let compared = tokio::task::spawn_blocking(move || impact_of(&before, &Policy::new(records), &known));
+    let compared = blocking(move || impact_of(&before, &Policy::new(records), &known));
     let mut impact = compared
         .await
         .map_err(|error| ApiError::new(Code::Internal, error.to_string()))?;
@@ -105,7 +106,7 @@ async fn show_access_matrix(
         .transpose()?;
     let policy = state.access.policy().load_full();
     let known = known(&state, &caller.principal, &policy, Vec::new());
-    let matrix = tokio::task::spawn_blocking(move || policy.matrix(known, only)).await;
+    let matrix = blocking(move || policy.matrix(known, only)).await;
     Ok(Json(matrix.map_err(|error| {
         ApiError::new(Code::Internal, error.to_string())
     })?))

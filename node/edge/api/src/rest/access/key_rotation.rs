@@ -11,6 +11,7 @@ use troupe_protocol::{
     error::Code,
     time::Timestamp,
 };
+use troupe_runtime::clock;
 use utoipa_axum::{router::OpenApiRouter, routes};
 
 use crate::state::ApiState;
@@ -65,7 +66,7 @@ fn why_refused(state: &ApiState, caller: &Principal, known: &KeyInfo) -> Option<
         Some(own) => own != known.id,
         None => known.role > caller.role,
     };
-    let now = Timestamp::from(jiff::Timestamp::now());
+    let now = clock::now();
     if !state.config.edge.user_keys {
         Some("only administrators can rotate API keys, because edge.user_keys is off")
     } else if is_beyond_caller {

@@ -32,6 +32,7 @@ use troupe_protocol::{
     time::Timestamp,
 };
 use troupe_registry::RegistryError;
+use troupe_runtime::clock;
 use troupe_setup::references::{Refers, Target};
 use utoipa_axum::{router::OpenApiRouter, routes};
 
@@ -182,7 +183,7 @@ async fn invite_user(
     let code = state.access.invite(&name).await;
     audited.ended(&code);
     let url = login_url(&state.address.url_for(&headers), code?.expose_secret());
-    let expires_at = Timestamp::from(jiff::Timestamp::now() + INVITATION_TTL);
+    let expires_at = Timestamp::from(clock::precise() + INVITATION_TTL);
     Ok(Json(UserInvitation { url, expires_at }))
 }
 

@@ -12,6 +12,8 @@ use troupe_protocol::{
     mcp::method,
     time::Timestamp,
 };
+use troupe_runtime::blocking;
+use troupe_runtime::clock;
 use utoipa_axum::{router::OpenApiRouter, routes};
 
 use crate::rest::access::client_summary::counted_as;
@@ -75,7 +77,7 @@ async fn list_recent_calls(
         // A plain name or a pattern would also find the keys of a user.
         query.caller = query.caller.map(|name| format!("key:{}", plain_name(&name)));
     }
-    let oldest = Timestamp::from_unix_ms(jiff::Timestamp::now().as_millisecond() - CALLS_AGE_MS_MAX);
+    let oldest = Timestamp::from_unix_ms(clock::unix_ms() - CALLS_AGE_MS_MAX);
     query.since = query.since.max(Some(oldest));
     if query.tool.is_some() {
         // Otherwise patterns would reveal the addresses of resources.
@@ -152,7 +154,7 @@ async fn list_events(
     ApiQuery(query): ApiQuery<ClusterEventQuery>,
 ) -> ApiResult<Json<ClusterEventPage>> {
     let names_all = state.reads_records(&caller.principal);
-    let listed = tokio::task::spawn_blocking(move || state.events.list(&query, names_all)).await;
+    let listed = blocking(move || state.events.list(&query, names_all)).await;
     Ok(Json(listed.map_err(|error| {
         ApiError::new(Code::Internal, error.to_string())
     })??))

@@ -16,6 +16,7 @@ use troupe_edge::{ApiResult, Caller};
 use troupe_protocol::access::{Principal, Role};
 use troupe_protocol::document::DocumentId;
 use troupe_protocol::id::ConversationId;
+use troupe_runtime::clock;
 use utoipa_axum::{router::OpenApiRouter, routes};
 
 use crate::state::ApiState;
@@ -123,7 +124,7 @@ fn entry(path: &str, content: &[u8]) -> io::Result<Bytes> {
     let mut header = tar::Header::new_gnu();
     header.set_size(content.len() as u64);
     header.set_mode(0o600);
-    header.set_mtime(jiff::Timestamp::now().as_second().unsigned_abs());
+    header.set_mtime(clock::unix_s().unsigned_abs());
     let mut archive = tar::Builder::new(Vec::new());
     archive.append_data(&mut header, path, content)?;
     Ok(std::mem::take(archive.get_mut()).into())

@@ -12,6 +12,7 @@ use troupe_protocol::{
     time::Timestamp,
 };
 use troupe_runtime::Deadline;
+use troupe_runtime::clock;
 
 use crate::state::ApiState;
 use crate::status::BUILTIN_STATUS;
@@ -94,7 +95,7 @@ pub async fn detail(state: &ApiState) -> Option<ServerDetail> {
         "version": env!("CARGO_PKG_VERSION"),
     }))
     .ok()?;
-    let started: Timestamp = (jiff::Timestamp::now() - state.started.elapsed()).into();
+    let started: Timestamp = (clock::precise() - state.started.elapsed()).into();
     let official = OfficialMeta {
         status: OfficialStatus::Active,
         status_changed_at: started,

@@ -16,6 +16,7 @@ use troupe_protocol::{
     upstream::{CallId, CallInFlight},
 };
 use troupe_runtime::Deadline;
+use troupe_runtime::clock;
 use utoipa::ToSchema;
 use utoipa_axum::{router::OpenApiRouter, routes};
 
@@ -70,7 +71,7 @@ fn add_long_calls(calls: &mut Vec<CallInFlight>, long_calls: Vec<LongCall>) {
 }
 
 fn listed(call: LongCall) -> CallInFlight {
-    let until = call.ended_at.unwrap_or_else(|| jiff::Timestamp::now().into());
+    let until = call.ended_at.unwrap_or_else(|| clock::now());
     CallInFlight {
         id: CallId(0),
         node: Some(call.node),

@@ -9,6 +9,7 @@ use troupe_protocol::{
     access::SecretTemplate,
     server::{ClearText, NewServer, ServerName, ServerPatch, Transport},
 };
+use troupe_runtime::blocking;
 
 use crate::state::ApiState;
 
@@ -119,6 +120,6 @@ async fn fetching(
 
 async fn stored(state: &ApiState, name: &ServerName, digest: String) -> Result<String, DocumentError> {
     let (documents, name) = (Documents::new(&state.store), name.clone());
-    let reading = tokio::task::spawn_blocking(move || documents.get(&name, &digest));
+    let reading = blocking(move || documents.get(&name, &digest));
     reading.await.unwrap_or(Err(DocumentError::Internal))
 }

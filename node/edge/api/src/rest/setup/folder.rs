@@ -14,6 +14,7 @@ use troupe_protocol::{
     text::shortened,
     time::Timestamp,
 };
+use troupe_runtime::blocking;
 use troupe_runtime::{Actor, ActorError, ActorPath, ChildSpec, Context, Deadline, Mailbox};
 use troupe_setup::{AppliedFolder, SetupError};
 use troupe_store::replicated::WRITE_WITHIN;
@@ -121,7 +122,7 @@ async fn follow(weak: WeakApiState) {
         tokio::time::sleep(LOOK_EVERY).await;
         let Some(state) = weak.upgrade() else { return };
         let path = PathBuf::from(&state.config.node.setup_folder);
-        let Ok(folder) = tokio::task::spawn_blocking(move || Folder::read(&path)).await else {
+        let Ok(folder) = blocking(move || Folder::read(&path)).await else {
             continue;
         };
         // A file that is being written may lack objects, which would be pruned.

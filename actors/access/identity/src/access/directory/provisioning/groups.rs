@@ -3,12 +3,13 @@
 use std::collections::HashSet;
 
 use troupe_protocol::access::{Delegation, NewGroup, RuleCaller, User, UserId};
+use troupe_runtime::clock;
 use troupe_store::RecordBatch;
 
 use super::record::{Record, free_name};
 use super::{Provision, ProvisionedKind, id_among};
 use crate::access::directory::state::rules_naming;
-use crate::access::{Access, AccessError, now};
+use crate::access::{Access, AccessError};
 
 const KIND: ProvisionedKind = ProvisionedKind::Group;
 
@@ -22,7 +23,7 @@ impl Access {
     ) -> Result<String, AccessError> {
         let directory = self.state.directory();
         let former = self.provisioned().former(batch, change)?;
-        let mut record = Record::after(former.as_ref(), change, now())?;
+        let mut record = Record::after(former.as_ref(), change, clock::now())?;
         if former.is_none() {
             let wanted = record.name(KIND);
             let provisioned = self.provisioned().group_names()?;
@@ -40,7 +41,7 @@ impl Access {
             };
             self.kept
                 .directory
-                .put_group(batch, &directory.group(&new, by, now())?)?;
+                .put_group(batch, &directory.group(&new, by, clock::now())?)?;
         }
         self.put_members(batch, &record.group, change)?;
         Ok(record.id.to_string())
@@ -99,7 +100,7 @@ impl Access {
                 .removed_from
                 .retain(|group, _| directory.groups.contains_key(group));
             // The provider's clock may be ahead.
-            let at = now().max(proof.stated_at);
+            let at = clock::now().max(proof.stated_at);
             for group in groups.clone() {
                 proof.removed_from.insert(group.to_owned(), at);
             }

@@ -3,12 +3,13 @@
 use std::collections::HashSet;
 
 use troupe_protocol::access::{LinkedAccount, NewUser, Principal, Role, User, UserKind};
+use troupe_runtime::clock;
 use troupe_store::RecordBatch;
 
 use super::record::{Record, free_name};
 use super::{Provision, ProvisionedKind};
 use crate::access::directory::proofs::{Met, groups_of};
-use crate::access::{Access, AccessError, now};
+use crate::access::{Access, AccessError};
 
 const KIND: ProvisionedKind = ProvisionedKind::User;
 const NEEDS_ACCOUNT: &str = "`externalId` is required, because a deactivation would not reach the person's account without it. \
@@ -23,7 +24,7 @@ impl Access {
         by: &str,
     ) -> Result<String, AccessError> {
         let former = self.provisioned().former(batch, change)?;
-        let mut record = Record::after(former.as_ref(), change, now())?;
+        let mut record = Record::after(former.as_ref(), change, clock::now())?;
         let keeps_account = former
             .as_ref()
             .is_some_and(|former| former.external_id() == record.external_id());
@@ -234,7 +235,7 @@ impl Access {
         };
         let user = User {
             id: record.id,
-            ..directory.new_user(&new, by, now())?
+            ..directory.new_user(&new, by, clock::now())?
         };
         if record.is_inactive && !self.kept.directory.is_barred(user.id)? {
             record.suspended.push(user.id);

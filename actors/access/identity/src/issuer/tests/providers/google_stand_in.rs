@@ -3,6 +3,7 @@
 //! `none`, `consent` or `select_account`. `resource` is not documented, so the stand-in refuses it.
 
 use super::*;
+use troupe_runtime::clock;
 
 struct Google;
 
@@ -44,7 +45,7 @@ impl Documented for Google {
             TOKEN => "mcp-client",
             _ => "client-of-others",
         };
-        let exp = (now().unix_ms() / 1_000 + 3_600).to_string();
+        let exp = (clock::now().unix_ms() / 1_000 + 3_600).to_string();
         match request.path {
             "/tokeninfo" => Some((
                 StatusCode::OK,

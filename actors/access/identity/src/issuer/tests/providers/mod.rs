@@ -14,6 +14,7 @@ use http::{StatusCode, header};
 use secrecy::ExposeSecret;
 use sha2::{Digest, Sha256};
 use troupe_protocol::access::Principal;
+use troupe_runtime::clock;
 use url::form_urlencoded;
 
 use super::*;
@@ -98,7 +99,7 @@ impl StandIn {
     }
 
     fn sign(&self, claims: Value, issuer: &str) -> String {
-        let mut all = json!({ "iss": issuer, "sub": "u1", "exp": now().unix_ms() / 1_000 + 3_600 });
+        let mut all = json!({ "iss": issuer, "sub": "u1", "exp": clock::now().unix_ms() / 1_000 + 3_600 });
         for (name, value) in claims.as_object().unwrap() {
             all[name] = value.clone();
         }

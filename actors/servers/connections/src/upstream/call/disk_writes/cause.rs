@@ -8,6 +8,7 @@ use std::time::{Duration, SystemTime};
 use super::{Baseline, Counters, bytecode};
 use crate::upstream::call::process_tree::with_descendants;
 use troupe_processes::single_process::SingleProcess;
+use troupe_runtime::blocking;
 
 const PAGE_BYTES: u64 = 4_096;
 /// The counters do not add up while a file is being written, or output is on its way.
@@ -30,7 +31,7 @@ impl Baseline {
         let mut earlier = None;
         for _ in 0..LOOKS_MAX {
             let output = Arc::clone(output);
-            let Ok((counters, cause)) = tokio::task::spawn_blocking(move || self.look(&output)).await else {
+            let Ok((counters, cause)) = blocking(move || self.look(&output)).await else {
                 break;
             };
             if !matches!(cause, Cause::Unknown) || earlier == Some(counters) {

@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use troupe_outbound::UpstreamError;
 use troupe_protocol::server::{Operation, ServerName};
+use troupe_runtime::blocking;
 use troupe_runtime::{Deadline, boxed_future};
 
 use super::UpstreamsHandle;
@@ -94,8 +95,7 @@ impl UpstreamsHandle {
                 return Some("the sandbox cannot enforce the allowed hosts".to_owned());
             }
         }
-        let checking =
-            tokio::task::spawn_blocking(move || preparation::missing(&transport, sandbox.as_ref()));
+        let checking = blocking(move || preparation::missing(&transport, sandbox.as_ref()));
         checking.await.ok()?
     }
 }

@@ -12,6 +12,7 @@ use troupe_protocol::mcp::{ListKind, Profile, ToolDescriptor};
 use troupe_protocol::sandbox::SandboxRefusal;
 use troupe_protocol::server::{ClearText, SandboxSupport, ServerName, Transport};
 use troupe_protocol::upstream::{LogLine, UpstreamInfo};
+use troupe_runtime::clock;
 use troupe_runtime::{Deadline, boxed_future};
 
 use super::UpstreamsHandle;
@@ -113,7 +114,7 @@ impl UpstreamsHandle {
         };
         let test = Arc::new(TestRun::new(files));
         plan.test = Some(Arc::clone(&test));
-        plan.install_attempt.requested_at = Some(jiff::Timestamp::now().into());
+        plan.install_attempt.requested_at = Some(clock::now());
         let mut read_only = self.attempt(&plan).await;
         let lacks_write = !sandbox.allow_write.is_empty() && plan.options.test_files != TestFiles::FirstStart;
         if read_only.outcome.is_ok() || !lacks_write || !test.has_started() {

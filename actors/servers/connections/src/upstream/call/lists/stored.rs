@@ -19,6 +19,7 @@ use troupe_protocol::access::SecretName;
 use troupe_protocol::cluster::{ClusterFormat, FormatError};
 use troupe_protocol::server::{Accounts, ServerName, Transport};
 use troupe_runtime::Deadline;
+use troupe_runtime::clock;
 use troupe_secrets::vault::VaultHandle;
 use troupe_store::replicated::WRITE_WITHIN;
 use troupe_store::{RecordBatch, ReplicatedTree, Store, StoreError, WriteError};
@@ -168,7 +169,7 @@ impl StoredLists {
         let reading = ListReading {
             key,
             origin,
-            read_at_ms: now_ms(),
+            read_at_ms: clock::unix_ms(),
             list,
         };
         if reading.key.is_shared() {
@@ -198,7 +199,7 @@ impl StoredLists {
             self.cache_reading(ListReading {
                 key,
                 origin,
-                read_at_ms: now_ms(),
+                read_at_ms: clock::unix_ms(),
                 list: Some(list),
             });
         }
@@ -388,7 +389,7 @@ impl StoredLists {
         let mut batches = Vec::new();
         for (key, found) in self.tree.scan_versioned("").flatten() {
             let record = found.value;
-            let age_ms = now_ms() - record.read_at_ms;
+            let age_ms = clock::unix_ms() - record.read_at_ms;
             let origin = self.current_origin(&record.server, record.owner.as_deref());
             let is_dedicated = key.starts_with(&record::prefix_of_dedicated(&record.server));
             if (origin != Some(record.origin) && age_ms > OUTDATED_AFTER_MS)
@@ -425,8 +426,4 @@ impl CachedReading {
             && self.reading.origin == reading.origin
             && lists.is_some_and(|(known, read)| known.is_same(read))
     }
-}
-
-fn now_ms() -> i64 {
-    jiff::Timestamp::now().as_millisecond()
 }

@@ -10,6 +10,7 @@ use troupe_protocol::error::Code;
 use troupe_protocol::server::{Accounts, ServerName};
 use troupe_protocol::time::Timestamp;
 use troupe_protocol::upstream::{ServerLogin, ServerLoginStarted, ServerLoginState};
+use troupe_runtime::clock;
 use troupe_runtime::{Deadline, boxed, boxed_future};
 
 use super::{AccountKey, AccountSecrets};
@@ -222,7 +223,7 @@ impl UpstreamConnectionPool {
         if rejected.len() >= REJECTED_ACCOUNTS_MAX {
             rejected.clear();
         }
-        rejected.insert(account.clone(), jiff::Timestamp::now().into());
+        rejected.insert(account.clone(), clock::now());
     }
 
     /// The result of a request over the connection with this identity, as the owner of the account sees it.

@@ -7,6 +7,7 @@ use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use troupe_outbound::TestFiles;
+use troupe_runtime::blocking;
 use troupe_sandbox::{Request, WriteAccess, copy_missing};
 
 use troupe_processes::server_files::{ServerFiles, Temporary};
@@ -53,15 +54,12 @@ impl TestRun {
             let real = real.clone();
             let private = request.private.clone();
             fs::create_dir_all(&private)?;
-            tokio::task::spawn_blocking(move || {
-                copy_missing(&real, &private, u64::MAX, &|path| path != "tmp")
-            })
-            .await??;
+            blocking(move || copy_missing(&real, &private, u64::MAX, &|path| path != "tmp")).await??;
         }
         if self.copies_paths.load(Ordering::Relaxed) {
             let paths = request.allowed.allow_write.clone();
             let folder = request.private.with_file_name("allowed");
-            let copies = tokio::task::spawn_blocking(move || copy_paths(&paths, &folder)).await??;
+            let copies = blocking(move || copy_paths(&paths, &folder)).await??;
             request.write_access = WriteAccess::Copies(copies);
         } else if *files != TestFiles::FirstStart {
             request.write_access = WriteAccess::ReadOnly;
