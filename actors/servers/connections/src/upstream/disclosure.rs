@@ -69,33 +69,12 @@ impl UpstreamsHandle {
     }
 }
 
-impl PooledServer {
-    /// The error without the sensitive data that [guards](troupe_policy::guards) mask or refuse in results: errors can quote the
-    /// server's output.
-    pub(super) fn masked(&self, error: UpstreamError) -> UpstreamError {
-        error.with_text(|text| self.masked_text(text))
+/// The error for the node's log and for snapshots, which operators read.
+pub(super) fn for_others(pooled_server: &PooledServer, mut error: UpstreamError) -> UpstreamError {
+    if pooled_server.is_private() {
+        error = error.with_text(|_| PRIVATE.to_owned());
     }
-
-    /// The same for the text of an error.
-    pub(super) fn masked_text(&self, text: String) -> String {
-        match self.gate.guards() {
-            Some(guards) => guards.mask_text(&self.name, text),
-            None => text,
-        }
-    }
-
-    /// Whether one principal or session uses this connection, so that the server's output is private.
-    pub(super) fn is_private(&self) -> bool {
-        !self.connection_key.identity.is_shared()
-    }
-
-    /// The error for the node's log and for snapshots, which operators read.
-    pub(super) fn for_others(&self, mut error: UpstreamError) -> UpstreamError {
-        if self.is_private() {
-            error = error.with_text(|_| PRIVATE.to_owned());
-        }
-        error.for_audience(Audience::Others, Some(&self.transport.lock()))
-    }
+    error.for_audience(Audience::Others, Some(&pooled_server.config.transport.lock()))
 }
 
 #[cfg(test)]

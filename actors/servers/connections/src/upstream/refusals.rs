@@ -52,87 +52,87 @@ impl UpstreamsHandle {
     }
 }
 
-impl PooledServer {
-    /// Records the hidden paths that a call names, because many servers report a failure as a success. A failed call gets the
-    /// refusals that may have caused its failure.
-    pub(super) fn with_refusals(
-        &self,
-        connection: &Connection,
-        call: &Call<'_>,
-        outcome: Result<RawReply, Failure>,
-    ) -> Result<RawReply, Failure> {
-        let Some(refusals) = connection.refusals().filter(|_| CALLS.contains(&call.method)) else {
-            return outcome;
-        };
-        let has_failed = match &outcome {
-            Ok(reply) => is_server_error(reply),
-            Err(failure) => matches!(failure, Failure::Lost(_)),
-        };
-        let may_lack_write = has_failed
-            && call.method == method::TOOLS_CALL
-            && call.name.is_some_and(|tool| !self.lists.is_read_only(tool));
-        let paths = paths_in(call.params.map_or("", |params| params.get()));
-        for path in &paths {
-            refusals.report(path, may_lack_write);
-        }
-        if !has_failed {
-            return outcome;
-        }
-        let presumed = paths
-            .iter()
-            .filter_map(|path| refusals.presumed(path, may_lack_write));
-        match (outcome, self.refusal_notice(refusals, call, presumed)) {
-            (Ok(reply), Some(notice)) => Ok(with_notice(reply, notice)),
-            (outcome, notice) => outcome.map_err(|lost| lost.with_refusal(notice)),
+/// Records the hidden paths that a call names, because many servers report a failure as a success. A failed call gets the
+/// refusals that may have caused its failure.
+pub(super) fn with_refusals(
+    pooled_server: &PooledServer,
+    connection: &Connection,
+    call: &Call<'_>,
+    outcome: Result<RawReply, Failure>,
+) -> Result<RawReply, Failure> {
+    let Some(refusals) = connection.refusals().filter(|_| CALLS.contains(&call.method)) else {
+        return outcome;
+    };
+    let has_failed = match &outcome {
+        Ok(reply) => is_server_error(reply),
+        Err(failure) => matches!(failure, Failure::Lost(_)),
+    };
+    let may_lack_write = has_failed
+        && call.method == method::TOOLS_CALL
+        && call
+            .name
+            .is_some_and(|tool| !pooled_server.lists.is_read_only(tool));
+    let paths = paths_in(call.params.map_or("", |params| params.get()));
+    for path in &paths {
+        refusals.report(path, may_lack_write);
+    }
+    if !has_failed {
+        return outcome;
+    }
+    let presumed = paths
+        .iter()
+        .filter_map(|path| refusals.presumed(path, may_lack_write));
+    match (outcome, refusal_notice(&pooled_server, refusals, call, presumed)) {
+        (Ok(reply), Some(notice)) => Ok(with_notice(reply, notice)),
+        (outcome, notice) => outcome.map_err(|lost| lost.with_refusal(notice)),
+    }
+}
+
+fn refusal_notice(
+    pooled_server: &PooledServer,
+    refusals: &Refusals,
+    call: &Call<'_>,
+    presumed: impl Iterator<Item = Refusal>,
+) -> Option<String> {
+    let (began, is_alone) = pooled_server.calls.began_alone(call.id)?;
+    let principal = pooled_server.calls.principal_of(call.id)?;
+    let audience = Audience::of(&principal);
+    let params = call.params?.get();
+    let mut shown = Vec::new();
+    let mut has_withheld = false;
+    let messages = audience.messages(Some(&*pooled_server.config.transport.lock()));
+    for refusal in refusals.since(began.into_std()) {
+        let subject = refusal.subject();
+        if refusal.kind() != PermissionKind::Host {
+            if is_alone && audience == Audience::Administrators {
+                shown.push(refusal);
+            }
+        } else if (is_alone && messages.of(&subject) == subject) || names_host(params, &subject) {
+            shown.push(refusal);
+        } else {
+            has_withheld = true;
         }
     }
+    if !is_alone || audience == Audience::Others {
+        shown.extend(presumed);
+    }
 
-    fn refusal_notice(
-        &self,
-        refusals: &Refusals,
-        call: &Call<'_>,
-        presumed: impl Iterator<Item = Refusal>,
-    ) -> Option<String> {
-        let (began, is_alone) = self.calls.began_alone(call.id)?;
-        let principal = self.calls.principal_of(call.id)?;
-        let audience = Audience::of(&principal);
-        let params = call.params?.get();
-        let mut shown = Vec::new();
-        let mut has_withheld = false;
-        let messages = audience.messages(Some(&*self.transport.lock()));
-        for refusal in refusals.since(began.into_std()) {
-            let subject = refusal.subject();
-            if refusal.kind() != PermissionKind::Host {
-                if is_alone && audience == Audience::Administrators {
-                    shown.push(refusal);
-                }
-            } else if (is_alone && messages.of(&subject) == subject) || names_host(params, &subject) {
-                shown.push(refusal);
-            } else {
-                has_withheld = true;
-            }
-        }
-        if !is_alone || audience == Audience::Others {
-            shown.extend(presumed);
-        }
-
-        let sentences = |refusal: &Refusal| {
-            let (action, remedy) = (refusal.action(), remedy(&self.name, refusal));
-            format!(
-                "Troupe's sandbox does not allow {action}. If the server needs this, an administrator can run `{remedy}`."
-            )
-        };
-        let lines: Vec<String> = shown.iter().take(REFUSALS_IN_CALL_MAX).map(sentences).collect();
-        if !lines.is_empty() {
-            return Some(self.log.clean(&lines.join("\n")));
-        }
-        has_withheld.then(|| {
+    let sentences = |refusal: &Refusal| {
+        let (action, remedy) = (refusal.action(), remedy(&pooled_server.name, refusal));
+        format!(
+            "Troupe's sandbox does not allow {action}. If the server needs this, an administrator can run `{remedy}`."
+        )
+    };
+    let lines: Vec<String> = shown.iter().take(REFUSALS_IN_CALL_MAX).map(sentences).collect();
+    if !lines.is_empty() {
+        return Some(pooled_server.log.clean(&lines.join("\n")));
+    }
+    has_withheld.then(|| {
             format!(
                 "Troupe's sandbox refused a connection, possibly for another call. An administrator can see it with `troupe server show {}`.",
-                self.name
+                pooled_server.name
             )
         })
-    }
 }
 
 pub(super) fn with_remedy(server: &ServerName, refusal: &Refusal) -> SandboxRefusal {

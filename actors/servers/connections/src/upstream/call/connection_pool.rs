@@ -227,9 +227,9 @@ impl UpstreamConnectionPool {
     ) -> Result<Arc<PooledServer>, UpstreamError> {
         if let Some(pooled_server) = self
             .find(name, connection_key)
-            .filter(|pooled_server| !pooled_server.is_moving())
+            .filter(|pooled_server| !pooled_server.phase.is_moving())
         {
-            pooled_server.touch();
+            pooled_server.activity.touch();
             return Ok(pooled_server);
         }
         match self.ensure_for(name, connection_key.clone(), deadline).await {
@@ -330,7 +330,7 @@ impl UpstreamConnectionPool {
     pub fn info_of(&self, name: &ServerName) -> Option<Arc<UpstreamInfo>> {
         let own = self
             .pooled_server(name)
-            .and_then(|pooled_server| pooled_server.info.load_full());
+            .and_then(|pooled_server| pooled_server.handshake.info.load_full());
         own.or_else(|| self.remote_statuses.info(name))
     }
 

@@ -371,7 +371,7 @@ impl UpstreamsHandle {
         let connections = self.connection_pool.connections_to(name);
         let mut infos = connections
             .iter()
-            .filter_map(|connection| connection.info.load_full());
+            .filter_map(|connection| connection.handshake.info.load_full());
         infos.any(|info| info.process.has_session_id)
     }
 

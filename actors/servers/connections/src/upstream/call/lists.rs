@@ -262,182 +262,185 @@ struct Read {
     is_private: bool,
 }
 
-impl PooledServer {
-    /// The server's list of this kind, cached until the server announces a change.
-    pub async fn list(
-        self: &Arc<Self>,
-        kind: ListKind,
-        deadline: Deadline,
-    ) -> Result<Arc<Vec<Descriptor>>, UpstreamError> {
-        if self.connection().is_some()
-            && let Some(items) = self.lists.get(kind)
-        {
-            return Ok(items);
-        }
-        let _only_one =
-            tokio::time::timeout_at(deadline.instant(), self.lists.reading[kind as usize].lock()).await;
-        let connection = self.ready(deadline).await?;
-        let info = &connection.info;
-        if let Some(items) = self.lists.get(kind) {
-            return Ok(items);
-        }
-        let epoch = self.lists.epoch(kind);
-        let store = self.list_storer(kind);
-        // Tools are requested regardless of the declared capabilities: early servers declared none.
-        if kind != ListKind::Tools && !info.offers(kind) {
-            let items: Arc<Vec<Descriptor>> = Arc::default();
-            store(Some(GivenList {
-                items: Arc::clone(&items),
-                is_private: false,
-            }));
-            let empty = CachedList {
-                items: Arc::clone(&items),
-                until: None,
-            };
-            self.lists.keep(kind, epoch, empty);
-            return Ok(items);
-        }
-        let Read {
-            mut items,
-            ttl_ms,
-            is_private,
-        } = match self.read_pages(kind, deadline).await {
-            Ok(read) => read,
-            Err(error) => {
-                if is_refusal(&error) {
-                    store(None);
-                }
-                return Err(error);
-            }
-        };
-        self.lists.note_private(kind, is_private);
-        if kind == ListKind::Tools {
-            self.lists.note_repeatable(&items);
-            self.lists.note_read_only(&items);
-            self.lists
-                .note_mirrors(&mut items, connection.mirrors_arguments())
-                .iter()
-                .for_each(|refused| self.log.note(refused));
-        }
-        let items = Arc::new(items);
+pub(in crate::upstream) async fn read_list(
+    pooled_server: &Arc<PooledServer>,
+    kind: ListKind,
+    deadline: Deadline,
+) -> Result<Arc<Vec<Descriptor>>, UpstreamError> {
+    if pooled_server.connection().is_some()
+        && let Some(items) = pooled_server.lists.get(kind)
+    {
+        return Ok(items);
+    }
+    let _only_one = tokio::time::timeout_at(
+        deadline.instant(),
+        pooled_server.lists.reading[kind as usize].lock(),
+    )
+    .await;
+    let connection = pooled_server.ready(deadline).await?;
+    let info = &connection.info;
+    if let Some(items) = pooled_server.lists.get(kind) {
+        return Ok(items);
+    }
+    let epoch = pooled_server.lists.epoch(kind);
+    let store = list_storer(&pooled_server, kind);
+    // Tools are requested regardless of the declared capabilities: early servers declared none.
+    if kind != ListKind::Tools && !info.offers(kind) {
+        let items: Arc<Vec<Descriptor>> = Arc::default();
         store(Some(GivenList {
             items: Arc::clone(&items),
-            is_private,
+            is_private: false,
         }));
-        let kept_for = ttl_ms.map(Duration::from_millis).or_else(|| {
-            // Over HTTP, an announcement may be missed while the stream is reopened.
-            let may_be_missed = self.transport.lock().kind() != "stdio" || !announces(info, kind);
-            may_be_missed.then(|| Duration::from_millis(self.settings.list_age_ms_max))
-        });
-        let until = kept_for.map(|time| Instant::now() + time);
-        self.lists.keep(
-            kind,
-            epoch,
-            CachedList {
-                items: Arc::clone(&items),
-                until,
-            },
-        );
-        Ok(items)
-    }
-
-    /// What stores the list that this connection is about to read. The origin is fixed now, because it may change meanwhile.
-    fn list_storer(&self, kind: ListKind) -> impl FnOnce(Option<GivenList>) + Send + '_ {
-        let stored = self.settings.stored_lists.as_ref();
-        let target = stored.zip(self.list_key(kind)).map(|(stored, key)| {
-            let transport = self.transport.lock().clone();
-            let origin = stored.origin(&self.name, &transport, key.owner.as_deref());
-            (stored, key, origin)
-        });
-        move |list| {
-            if let Some((stored, key, origin)) = target {
-                stored.put(key, origin, list);
-            }
-        }
-    }
-
-    /// The key of this connection's stored list. The lists of a session end with it, and are not stored.
-    fn list_key(&self, kind: ListKind) -> Option<ListKey> {
-        // Such a connection exists for calls. Its clients are listed what the connection of the other generation has.
-        if self.connection_key.is_legacy && self.connection_key.profile.is_none() {
-            return None;
-        }
-        let owner = match &self.connection_key.identity {
-            Identity::Everybody => None,
-            Identity::Principal(identity) => Some(identity.clone()),
-            Identity::Session(_) => return None,
+        let empty = CachedList {
+            items: Arc::clone(&items),
+            until: None,
         };
-        Some(ListKey {
-            server: self.name.clone(),
-            kind,
-            owner,
-            profile: self.connection_key.profile,
-        })
+        pooled_server.lists.keep(kind, epoch, empty);
+        return Ok(items);
     }
-
-    async fn read_pages(self: &Arc<Self>, kind: ListKind, deadline: Deadline) -> Result<Read, UpstreamError> {
-        let mut items: Vec<Descriptor> = Vec::new();
-        let mut is_private = false;
-        let mut ttl_ms: Option<u64> = None;
-        let mut cursor: Option<String> = None;
-        for _ in 0..PAGES_MAX {
-            let params = cursor.as_deref().and_then(params_with_cursor);
-            let reply = self
-                .request_traced(
-                    kind.method(),
-                    Envelope::read(params.as_deref()),
-                    CallOptions::own(deadline),
-                )
-                .await?;
-            let page = match reply {
-                RawReply::Result(result) => {
-                    read_page(kind, &result).ok_or_else(|| UpstreamError::Protocol {
-                        server: self.name.clone(),
-                        reason: format!(
-                            "the response to {} has no array {:?}",
-                            kind.method(),
-                            kind.member()
-                        ),
-                    })?
-                }
-                // The server declared a list that it does not have, or lists resources but no templates.
-                RawReply::Error(error) if is_method_not_found(&error) => break,
-                RawReply::Error(error) => {
-                    let words = error_in_words(&error);
-                    return Err(UpstreamError::Rejected {
-                        server: self.name.clone(),
-                        method: kind.method().to_owned(),
-                        reason: words,
-                        code: Code::UpstreamProtocol,
-                    });
-                }
-            };
-            items.extend(page.items);
-            is_private |= page.is_private;
-            ttl_ms = page
-                .ttl_ms
-                .map(|page_ttl| ttl_ms.map_or(page_ttl, |ttl| ttl.min(page_ttl)))
-                .or(ttl_ms);
-            if items.len() > ITEMS_MAX {
-                self.log.note(&format!(
-                    "{} returned more than {ITEMS_MAX} items; the rest was left out",
-                    kind.method()
-                ));
-                items.truncate(ITEMS_MAX);
-                break;
+    let Read {
+        mut items,
+        ttl_ms,
+        is_private,
+    } = match read_pages(&pooled_server, kind, deadline).await {
+        Ok(read) => read,
+        Err(error) => {
+            if is_refusal(&error) {
+                store(None);
             }
-            let is_stuck = page.next_cursor == cursor;
-            match page.next_cursor {
-                Some(next) if !is_stuck => cursor = Some(next),
-                _ => break,
-            }
+            return Err(error);
         }
-        Ok(Read {
-            items,
-            ttl_ms,
-            is_private,
-        })
+    };
+    pooled_server.lists.note_private(kind, is_private);
+    if kind == ListKind::Tools {
+        pooled_server.lists.note_repeatable(&items);
+        pooled_server.lists.note_read_only(&items);
+        pooled_server
+            .lists
+            .note_mirrors(&mut items, connection.mirrors_arguments())
+            .iter()
+            .for_each(|refused| pooled_server.log.note(refused));
     }
+    let items = Arc::new(items);
+    store(Some(GivenList {
+        items: Arc::clone(&items),
+        is_private,
+    }));
+    let kept_for = ttl_ms.map(Duration::from_millis).or_else(|| {
+        // Over HTTP, an announcement may be missed while the stream is reopened.
+        let may_be_missed = pooled_server.config.transport.lock().kind() != "stdio" || !announces(info, kind);
+        may_be_missed.then(|| Duration::from_millis(pooled_server.settings.list_age_ms_max))
+    });
+    let until = kept_for.map(|time| Instant::now() + time);
+    pooled_server.lists.keep(
+        kind,
+        epoch,
+        CachedList {
+            items: Arc::clone(&items),
+            until,
+        },
+    );
+    Ok(items)
+}
+
+/// What stores the list that this connection is about to read. The origin is fixed now, because it may change meanwhile.
+fn list_storer(pooled_server: &PooledServer, kind: ListKind) -> impl FnOnce(Option<GivenList>) + Send + '_ {
+    let stored = pooled_server.settings.stored_lists.as_ref();
+    let target = stored.zip(list_key(&pooled_server, kind)).map(|(stored, key)| {
+        let transport = pooled_server.config.transport.lock().clone();
+        let origin = stored.origin(&pooled_server.name, &transport, key.owner.as_deref());
+        (stored, key, origin)
+    });
+    move |list| {
+        if let Some((stored, key, origin)) = target {
+            stored.put(key, origin, list);
+        }
+    }
+}
+
+/// The key of this connection's stored list. The lists of a session end with it, and are not stored.
+fn list_key(pooled_server: &PooledServer, kind: ListKind) -> Option<ListKey> {
+    // Such a connection exists for calls. Its clients are listed what the connection of the other generation has.
+    if pooled_server.connection_key.is_legacy && pooled_server.connection_key.profile.is_none() {
+        return None;
+    }
+    let owner = match &pooled_server.connection_key.identity {
+        Identity::Everybody => None,
+        Identity::Principal(identity) => Some(identity.clone()),
+        Identity::Session(_) => return None,
+    };
+    Some(ListKey {
+        server: pooled_server.name.clone(),
+        kind,
+        owner,
+        profile: pooled_server.connection_key.profile,
+    })
+}
+
+async fn read_pages(
+    pooled_server: &Arc<PooledServer>,
+    kind: ListKind,
+    deadline: Deadline,
+) -> Result<Read, UpstreamError> {
+    let mut items: Vec<Descriptor> = Vec::new();
+    let mut is_private = false;
+    let mut ttl_ms: Option<u64> = None;
+    let mut cursor: Option<String> = None;
+    for _ in 0..PAGES_MAX {
+        let params = cursor.as_deref().and_then(params_with_cursor);
+        let reply = pooled_server
+            .request_traced(
+                kind.method(),
+                Envelope::read(params.as_deref()),
+                CallOptions::own(deadline),
+            )
+            .await?;
+        let page = match reply {
+            RawReply::Result(result) => read_page(kind, &result).ok_or_else(|| UpstreamError::Protocol {
+                server: pooled_server.name.clone(),
+                reason: format!(
+                    "the response to {} has no array {:?}",
+                    kind.method(),
+                    kind.member()
+                ),
+            })?,
+            // The server declared a list that it does not have, or lists resources but no templates.
+            RawReply::Error(error) if is_method_not_found(&error) => break,
+            RawReply::Error(error) => {
+                let words = error_in_words(&error);
+                return Err(UpstreamError::Rejected {
+                    server: pooled_server.name.clone(),
+                    method: kind.method().to_owned(),
+                    reason: words,
+                    code: Code::UpstreamProtocol,
+                });
+            }
+        };
+        items.extend(page.items);
+        is_private |= page.is_private;
+        ttl_ms = page
+            .ttl_ms
+            .map(|page_ttl| ttl_ms.map_or(page_ttl, |ttl| ttl.min(page_ttl)))
+            .or(ttl_ms);
+        if items.len() > ITEMS_MAX {
+            pooled_server.log.note(&format!(
+                "{} returned more than {ITEMS_MAX} items; the rest was left out",
+                kind.method()
+            ));
+            items.truncate(ITEMS_MAX);
+            break;
+        }
+        let is_stuck = page.next_cursor == cursor;
+        match page.next_cursor {
+            Some(next) if !is_stuck => cursor = Some(next),
+            _ => break,
+        }
+    }
+    Ok(Read {
+        items,
+        ttl_ms,
+        is_private,
+    })
 }
 
 /// A page of tools without those that have invalid annotations; `None` if there are none. Everything else stays

@@ -31,7 +31,7 @@ impl UpstreamsHandle {
             return Ok(upstream);
         }
         if let Target::Live { pooled_server, .. } = &upstream.target
-            && pooled_server.has_rejected_clients()
+            && pooled_server.handshake.has_rejected_clients()
         {
             return Ok(upstream);
         }
@@ -92,7 +92,7 @@ impl UpstreamsHandle {
                 .session
                 .set_legacy_has_sessions(connection.info.process.has_session_id);
         } else {
-            shared.set_rejects_clients(true);
+            shared.handshake.set_rejects_clients(true);
         }
         Ok(has_older_era)
     }

@@ -3,6 +3,11 @@
 //! Callers and the connection's actor share this state. Only the actor changes it; callers read it without a message,
 //! and wait on it while there is no connection. So a call costs no message, and a crash of the actor does not end the
 //! connection.
+//!
+//! # Layout
+//! - here: the state of the link; `requests`: a request over it
+//! - parts with their own data: `config`, `phase`, `placement`, `handshake`, `activity`, `files`, `subscriptions`, `log_level`
+//! - procedures: `busy`, `idle_stop`, `newer_era`
 
 use std::collections::HashSet;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
@@ -14,6 +19,7 @@ use parking_lot::Mutex;
 use tokio::sync::watch;
 use tokio::time::Instant;
 use troupe_protocol::cluster::Address;
+use troupe_protocol::mcp::{Descriptor, ListKind};
 use troupe_protocol::mcp::{Era, LogLevel};
 use troupe_protocol::server::{Audience, ServerName, Transport};
 use troupe_protocol::time::Timestamp;
@@ -29,6 +35,7 @@ use super::circuit::Circuit;
 use super::connection_key::ConnectionKey;
 use super::connection_pool::UpstreamConnectionPool;
 use super::disk_writes::DiskWrites;
+use super::lists;
 use super::lists::{AnnouncedListChanges, Lists};
 use super::processes::ServerProcesses;
 use super::retry::RetryBudget;
@@ -38,30 +45,41 @@ use crate::upstream::lifecycle::startup::{StartTimeout, Startup};
 use crate::upstream::messages::UpstreamMessage;
 use crate::upstream::placed::{self, Leaving, UpstreamNews};
 use crate::upstream::session::SessionUse;
+use crate::upstream::session::{is_of_all_callers, is_of_person};
 use crate::upstream::to_client::watch::Subscriptions;
 use crate::upstream::transport::connection::Connection;
+use crate::upstream::transport::dormant::is_recorded;
 use crate::upstream::transport::endpoint::UpstreamSettings;
 use troupe_outbound::{ConnectOptions, UpstreamError};
 use troupe_policy::CallGate;
 use troupe_processes::single_process::SingleProcess;
 use troupe_server_log::LogRing;
 
+mod activity;
 pub(in crate::upstream) mod busy;
+mod config;
 mod files;
-mod idle_stop;
-mod info;
+mod handshake;
+pub(in crate::upstream) mod idle_stop;
 mod log_level;
-mod newer_era;
+pub(in crate::upstream) mod newer_era;
+mod phase;
+mod placement;
 mod requests;
-mod users;
+mod subscriptions;
 
+use activity::Activity;
+use config::ServerConfig;
+use files::{CallAtProcess, ProcessFiles};
+use handshake::HandshakeState;
+use log_level::LogLevelState;
+use phase::{AtomicPhase, PhaseEvent};
+use placement::ServerPlacement;
 pub(in crate::upstream) use requests::{outcome_of, traced};
-use users::Users;
+use subscriptions::Resubscriber;
 
 /// Maximum time for calls over a replaced connection: the longest call timeout that can be set.
 const RETIRE_WITHIN: Duration = Duration::from_secs(3_600);
-/// Time until a rejected handshake is repeated. By then, another server may run at the same address.
-const REJECTION_COUNTS_FOR: Duration = Duration::from_secs(600);
 /// Timeout for the end of a server's processes. Package tools clean up first.
 const PROCESSES_END_WITHIN: Duration = Duration::from_secs(20);
 /// Interval at which a replaced connection is checked for calls in flight.
@@ -94,8 +112,6 @@ pub(in crate::upstream) struct PooledServer {
     pub name: ServerName,
     /// Whose connection this is. A legacy server learns their capabilities from the handshake.
     pub connection_key: ConnectionKey,
-    /// Decides which node holds the connection, if the server is placed.
-    pub address: Address,
     /// Whether each person and program has a personal account at the server.
     pub is_personal: bool,
     /// The personal account that the connection uses.
@@ -108,63 +124,25 @@ pub(in crate::upstream) struct PooledServer {
     pub calls: Arc<CallTable>,
     pub log: Arc<LogRing>,
     pub lists: Lists,
-    pub transport: Mutex<Transport>,
-    pub options: Mutex<ConnectOptions>,
-    /// The start timeout in the server's entry.
-    pub start_timeout: Mutex<Option<Duration>>,
     pub single_process: Arc<SingleProcess>,
     /// The processes of all connections to the server.
     pub processes: Arc<ServerProcesses>,
-    /// The calls of all connections whose processes share a home with this one's.
-    pub calls_in_home: Arc<RunningCalls>,
-    disk_writes: Mutex<DiskWrites>,
-    /// Held while the cause of writes is looked for.
-    checking_writes: tokio::sync::Mutex<()>,
     start_progress: Mutex<Option<StartProgress>>,
-    /// The last requested restart that this connection has carried out.
-    pub restarted_at: Mutex<Option<Timestamp>>,
-    /// Fingerprint of the secrets that the current connection uses.
-    pub secrets_in_use: Mutex<Option<u64>>,
-    /// The protocol generation of the last connection.
-    pub era: Mutex<Option<Era>>,
-    /// When the server last rejected the handshake for these clients.
-    rejected_clients_at: Mutex<Option<Instant>>,
-    /// The server's last known information.
-    pub info: ArcSwapOption<UpstreamInfo>,
     state: watch::Sender<ConnectionState>,
     is_demanded: AtomicBool,
-    cluster: ClusterHandle,
-    news: Arc<SharedStatus>,
-    /// Whether the server is moving to another node. New calls are rejected.
-    is_moving: AtomicBool,
-    /// Whether the server has moved, and only running calls finish over this connection.
-    is_finishing: AtomicBool,
-    was_further_replica: AtomicBool,
-    /// Whether the server, with its current settings, has asked for roots and got none.
-    asks_for_roots: AtomicBool,
-    leaving: Arc<Leaving>,
-    /// Whether the process is suspended because this node holds no lease.
-    is_suspended: AtomicBool,
     pub circuit: Circuit,
     retries: RetryBudget,
-    made: Instant,
-    last_used_ms: AtomicU64,
-    /// As `last_used_ms`, without health checks and lists; 0 for never.
-    last_called_ms: AtomicU64,
-    /// As `last_used_ms`, for the end of a process's last call of a tool that is not read-only; 0 for never.
-    last_changed_ms: AtomicU64,
-    users: Users,
     pub session: SessionUse,
-    /// The log level that a client has set, with the session and connection that it applies to.
-    log_level: Mutex<Option<((u64, u64), LogLevel)>>,
-    /// Held while the log level is set.
-    log_level_change: tokio::sync::Mutex<()>,
+    pub config: ServerConfig,
+    pub phase: AtomicPhase,
+    pub placement: ServerPlacement,
+    pub handshake: HandshakeState,
+    pub activity: Activity,
+    pub files: ProcessFiles,
+    pub resubscriber: Resubscriber,
+    log_level: LogLevelState,
     /// Last announced list changes of all servers and connections.
     pub announced_list_changes: Arc<AnnouncedListChanges>,
-    /// Number of sessions that replaced an earlier one over the same connection.
-    sessions_begun: AtomicU64,
-    /// Subscriptions to resources over this connection, if there were any.
-    subscriptions: OnceLock<Arc<Subscriptions>>,
 }
 
 impl PooledServer {
@@ -176,66 +154,57 @@ impl PooledServer {
         transport: Transport,
     ) -> Self {
         let settings = Arc::clone(&connection_pool.settings);
-        let restarted_at = connection_pool.restarted_at(&name);
+        let identity = &connection_key.identity;
         let is_personal = connection_pool.is_personal(&name);
         let processes = connection_pool.processes.of(&name);
-        let account = AccountKey::of_connection(&connection_key.identity, &name).filter(|_| is_personal);
+        let single_process = Arc::<SingleProcess>::default();
+        let log = connection_pool.logs.of_connection(&name, identity);
         Self {
-            address: placed::address_of(&name, &connection_key.identity),
             is_personal,
-            account,
+            account: if is_personal {
+                AccountKey::of_connection(identity, &name)
+            } else {
+                None
+            },
             gate: OpaqueArc::from(Arc::clone(&connection_pool.gate)),
+            system: connection_pool.system.clone(),
+            mailbox,
             calls: Arc::new(CallTable::for_clients(
                 name.clone(),
                 settings.calls_in_flight_max,
                 connection_key.profile,
             )),
-            log: connection_pool
-                .logs
-                .of_connection(&name, &connection_key.identity),
-            start_timeout: Mutex::new(connection_pool.servers.start_timeout(&name)),
-            options: Mutex::new(connection_pool.servers.connect_options(&name)),
-            single_process: Arc::default(),
-            calls_in_home: processes.calls_of(&connection_key.identity.home_owner()),
-            processes,
-            disk_writes: Mutex::default(),
-            checking_writes: tokio::sync::Mutex::default(),
-            start_progress: Mutex::default(),
-            name,
-            connection_key,
-            system: connection_pool.system.clone(),
-            mailbox,
-            settings,
             lists: Lists::default(),
-            transport: Mutex::new(transport),
-            restarted_at: Mutex::new(restarted_at),
-            secrets_in_use: Mutex::default(),
-            era: Mutex::new(None),
-            rejected_clients_at: Mutex::default(),
-            info: ArcSwapOption::empty(),
+            start_progress: Mutex::default(),
             state: watch::Sender::new(ConnectionState::Idle),
             is_demanded: AtomicBool::new(false),
-            cluster: connection_pool.cluster.clone(),
-            news: Arc::clone(&connection_pool.news),
-            is_moving: AtomicBool::new(false),
-            is_finishing: AtomicBool::new(false),
-            was_further_replica: AtomicBool::new(false),
-            asks_for_roots: AtomicBool::new(false),
-            leaving: Arc::clone(&connection_pool.leaving),
-            is_suspended: AtomicBool::new(false),
             circuit: Circuit::default(),
             retries: RetryBudget::default(),
-            made: Instant::now(),
-            last_used_ms: AtomicU64::new(0),
-            last_called_ms: AtomicU64::new(0),
-            last_changed_ms: AtomicU64::new(0),
-            users: Users::default(),
-            session: SessionUse::default(),
-            log_level: Mutex::default(),
-            log_level_change: tokio::sync::Mutex::default(),
+            session: SessionUse::new(
+                name.clone(),
+                connection_key.clone(),
+                settings.stored_sessions.clone(),
+            ),
+            config: ServerConfig::new(&*connection_pool.servers, &name, transport),
+            phase: AtomicPhase::default(),
+            placement: ServerPlacement::new(connection_pool, placed::address_of(&name, identity)),
+            handshake: HandshakeState::default(),
+            activity: Activity::new(),
+            files: ProcessFiles::new(
+                Arc::clone(&single_process),
+                Arc::clone(&processes),
+                identity,
+                Arc::clone(&log),
+            ),
+            resubscriber: Resubscriber::default(),
+            log_level: LogLevelState::default(),
             announced_list_changes: Arc::clone(&connection_pool.announced_list_changes),
-            sessions_begun: AtomicU64::new(0),
-            subscriptions: OnceLock::new(),
+            name,
+            connection_key,
+            settings,
+            log,
+            single_process,
+            processes,
         }
     }
 
@@ -255,7 +224,7 @@ impl PooledServer {
     /// Starts to record the progress of a server's start, which is part of the state.
     pub fn startup(self: &Arc<Self>, transport: &Transport) -> Startup {
         let default = Duration::from_millis(self.settings.start_timeout_ms);
-        let own = *self.start_timeout.lock();
+        let own = *self.config.start_timeout.lock();
         let timeout = own.map_or(StartTimeout::Default(default), StartTimeout::Own);
         // Weak, because the process refers to the startup and may outlive it.
         let pooled_server = Arc::downgrade(self);
@@ -276,56 +245,46 @@ impl PooledServer {
 
     /// Publishes the state if this replica has become the one that speaks for the server.
     pub fn follow_first_replica(&self) {
-        let is_further = self.is_further_replica();
-        if self.was_further_replica.swap(is_further, Ordering::AcqRel) && !is_further {
+        if self.placement.has_become_first_replica() {
             self.share_state();
         }
     }
 
     fn share_state(&self) {
-        self.was_further_replica
-            .fetch_or(self.is_further_replica(), Ordering::AcqRel);
+        self.placement.note_replica();
         // Other nodes hide arguments and addresses from people who are not administrators.
         let state = match self.state_with(UpstreamError::without_search_path) {
-            _ if self.is_finishing() => UpstreamState::Idle,
-            UpstreamState::Stopped if self.is_moving() => UpstreamState::Idle,
+            _ if self.phase.is_finishing() => UpstreamState::Idle,
+            UpstreamState::Stopped if self.phase.is_moving() => UpstreamState::Idle,
             state => state,
         };
-        self.share_news(&UpstreamNews::State(state, self.info.load_full()));
+        self.share_news(&UpstreamNews::State(state, self.handshake.info.load_full()));
     }
 
     /// Publishes news to the other nodes, if they have no connection of their own.
     pub fn share_news(&self, news: &UpstreamNews) {
         // Only the shared connection publishes the state and lists of the server.
-        if self.connection_key.is_shared() && self.is_placed() && !self.is_further_replica() {
-            news.publish(&self.name, &self.news);
+        if self.connection_key.is_shared() && self.is_placed() && !self.placement.is_further_replica() {
+            news.publish(&self.name, &self.placement.news);
         }
     }
 
     /// Publishes the change of a list or a resource. The clients of a placed session may be on any node.
     pub fn share_change(&self, news: &UpstreamNews) {
         if self.is_placed_session() {
-            news.publish(&self.name, &self.news);
+            news.publish(&self.name, &self.placement.news);
         } else {
             self.share_news(news);
         }
     }
 
-    /// Whether the replica on another node speaks for the server.
-    pub fn is_further_replica(&self) -> bool {
-        let (membership, own) = (self.cluster.membership(), self.cluster.node_id());
-        let placement = self.address.placement_in(&membership.placements);
-        placement.is_some_and(|placement| placement.runs_on(own))
-            && self.address.owner(&membership).is_some_and(|first| first != own)
-    }
-
     /// Names this node in the error of a process that did not start, if the cluster has others.
     pub fn on_this_node(&self, error: UpstreamError) -> UpstreamError {
-        let membership = self.cluster.membership();
-        if !self.is_process() || membership.members.len() < 2 {
+        let membership = self.placement.cluster.membership();
+        if !self.config.is_process() || membership.members.len() < 2 {
             return error;
         }
-        let node = self.cluster.name_of(self.cluster.node_id());
+        let node = self.placement.cluster.name_of(self.placement.cluster.node_id());
         match error {
             UpstreamError::CommandNotFound { command, path } => {
                 UpstreamError::CommandNotFoundOn { node, command, path }
@@ -340,28 +299,17 @@ impl PooledServer {
 
     /// Whether a move interrupts nothing: the process has no calls, and keeps no state for one of these open sessions.
     pub fn may_move(&self, open_sessions: &HashSet<CallerId>) -> bool {
-        self.idle_for() >= IDLE_FROM && !self.is_used_by(open_sessions)
-    }
-
-    /// Whether Troupe implements the server from an OpenAPI document or gRPC descriptors.
-    pub fn is_described(&self) -> bool {
-        self.transport.lock().is_described()
+        self.idle_for() >= IDLE_FROM && !self.activity.is_used_by(open_sessions)
     }
 
     /// Whether only one node of the cluster connects to the server.
     pub fn is_placed(&self) -> bool {
-        self.is_personal || self.is_process()
-    }
-
-    /// Whether the server is a child process of the node that runs it.
-    pub fn is_process(&self) -> bool {
-        placed::is_process(&self.transport.lock())
+        self.is_personal || self.config.is_process()
     }
 
     /// Whether this node may run the server.
     pub fn may_run(&self) -> bool {
-        !self.is_placed()
-            || (!self.is_moving() && matches!(self.cluster.locate(&self.address), ActorLocation::Here(_)))
+        !self.is_placed() || (!self.phase.is_moving() && self.placement.is_here())
     }
 
     /// Whether the connection is open, or about to be.
@@ -377,44 +325,32 @@ impl PooledServer {
         let done = self
             .connection()
             .is_some_and(|connection| connection.suspend(is_suspended));
-        self.is_suspended.store(is_suspended && done, Ordering::Release);
+        self.phase.apply(if is_suspended && done {
+            PhaseEvent::Suspend
+        } else {
+            PhaseEvent::Resume
+        });
         done
-    }
-
-    /// Whether the process is suspended.
-    pub fn is_suspended(&self) -> bool {
-        self.is_suspended.load(Ordering::Acquire)
     }
 
     /// Closes the last connection. A suspended process cannot end by itself, so it resumes first; without a lease it
     /// is killed, because another node may run the server.
     pub async fn close(&self, connection: &Connection) {
-        if self.is_suspended() {
-            if !self.cluster.holds_lease() {
+        if self.phase.is_suspended() {
+            if !self.placement.cluster.holds_lease() {
                 return connection.kill().await;
             }
             connection.suspend(false);
         }
-        self.release_session(connection).await;
+        self.session.release_session(connection).await;
         self.wait_for_late_writes(connection).await;
         connection.close().await;
-    }
-
-    /// Records whether the server rejects the handshake for the capabilities of these clients.
-    pub fn set_rejects_clients(&self, rejects: bool) {
-        *self.rejected_clients_at.lock() = rejects.then(Instant::now);
-    }
-
-    /// Whether the server rejected the handshake for these clients a short time ago.
-    pub fn has_rejected_clients(&self) -> bool {
-        let rejected_at = *self.rejected_clients_at.lock();
-        rejected_at.is_some_and(|rejected_at| rejected_at.elapsed() < REJECTION_COUNTS_FOR)
     }
 
     /// Waits for the end of all processes, including aborted starts and replaced processes. Without a lease,
     /// processes are killed at once, because another node may run the server.
     pub async fn processes_ended(&self) {
-        if self.is_placed() && !self.cluster.holds_lease() {
+        if self.is_placed() && !self.placement.cluster.holds_lease() {
             self.single_process.kill();
         }
         if tokio::time::timeout(PROCESSES_END_WITHIN, self.single_process.ended())
@@ -425,17 +361,6 @@ impl PooledServer {
         }
     }
 
-    /// Whether a restart was requested after the last one that this connection carried out. Returns `true` once per
-    /// restart.
-    pub fn is_restart_due(&self, restarted_at: Option<Timestamp>) -> bool {
-        let mut followed = self.restarted_at.lock();
-        let is_due = restarted_at > *followed;
-        if is_due {
-            *followed = restarted_at;
-        }
-        is_due
-    }
-
     /// Closes a connection that was replaced, once its calls have ended. Without a lease a process is killed at once,
     /// because another node may run the server.
     pub async fn retire(&self, connection: &Connection) {
@@ -443,7 +368,7 @@ impl PooledServer {
         loop {
             // Callers that have just received the connection start their calls in this time.
             tokio::time::sleep(RETIRE_POLL).await;
-            if connection.is_process() && !self.cluster.holds_lease() {
+            if connection.is_process() && !self.placement.cluster.holds_lease() {
                 return connection.kill().await;
             }
             if connection.calls_in_flight() == 0 || Instant::now() >= until {
@@ -456,29 +381,18 @@ impl PooledServer {
 
     /// Marks the server as moving to another node.
     pub fn move_away(&self) {
-        self.is_moving.store(true, Ordering::Release);
-    }
-
-    /// Whether the server is moving to another node.
-    pub fn is_moving(&self) -> bool {
-        self.is_moving.load(Ordering::Acquire)
+        self.phase.apply(PhaseEvent::MoveAway);
     }
 
     /// Records that the server has moved to another node, while calls finish over this connection.
     pub fn finish_calls(&self) {
-        self.is_finishing.store(true, Ordering::Release);
+        self.phase.apply(PhaseEvent::FinishCalls);
         self.share_state();
-    }
-
-    /// Whether only running calls finish over this connection.
-    pub fn is_finishing(&self) -> bool {
-        self.is_finishing.load(Ordering::Acquire)
     }
 
     /// Records that the server has returned to this node.
     pub fn return_here(&self) {
-        self.is_finishing.store(false, Ordering::Release);
-        self.is_moving.store(false, Ordering::Release);
+        self.phase.apply(PhaseEvent::Return);
         self.share_state();
         // A rejected message is recorded as a dead letter; the next start reads the secrets.
         let _ = self.mailbox.tell(UpstreamMessage::SecretsChanged);
@@ -486,20 +400,11 @@ impl PooledServer {
 
     /// Whether the server is about to move to another node. New tool calls are rejected, and running ones finish.
     pub fn is_leaving(&self) -> bool {
-        self.leaving.is_begun() && self.is_placed()
-    }
-
-    /// Records that the connection is in use.
-    pub fn touch(&self) {
-        self.last_used_ms
-            .store(millis(self.made.elapsed()), Ordering::Relaxed);
+        self.placement.leaving.is_begun() && self.is_placed()
     }
 
     fn is_busy(&self) -> bool {
-        let is_watched = self
-            .subscriptions
-            .get()
-            .is_some_and(|subscriptions| subscriptions.is_wanted());
+        let is_watched = self.resubscriber.has_subscribers();
         let is_starting = matches!(&*self.state.borrow(), ConnectionState::Connecting);
         self.calls.len() > 0 || is_watched || is_starting
     }
@@ -509,36 +414,7 @@ impl PooledServer {
         if self.is_busy() {
             return Duration::ZERO;
         }
-        let last_used = Duration::from_millis(self.last_used_ms.load(Ordering::Relaxed));
-        self.made.elapsed().saturating_sub(last_used)
-    }
-
-    /// Whether one of these open sessions has used the connection. The server may keep state for it. Forgets all other users.
-    pub fn is_used_by(&self, open_sessions: &HashSet<CallerId>) -> bool {
-        self.users.any_of(open_sessions)
-    }
-
-    /// Sets the subscriptions to restore over each new connection.
-    pub fn keep_subscriptions(&self, subscriptions: &Arc<Subscriptions>) {
-        self.subscriptions.get_or_init(|| Arc::clone(subscriptions));
-    }
-
-    /// Restores the subscriptions, because the connection or the session is a new one.
-    pub fn subscriptions_lost(&self) {
-        if let Some(subscriptions) = self.subscriptions.get() {
-            subscriptions.schedule();
-        }
-    }
-
-    /// Records that a new session has replaced the last one over the same connection.
-    pub fn session_begun(&self) {
-        self.sessions_begun.fetch_add(1, Ordering::AcqRel);
-        self.subscriptions_lost();
-    }
-
-    /// Number of sessions that replaced an earlier one.
-    pub fn sessions_begun(&self) -> u64 {
-        self.sessions_begun.load(Ordering::Acquire)
+        self.activity.since_last_use()
     }
 
     /// The current connection, if it is open.
@@ -553,7 +429,7 @@ impl PooledServer {
 
     /// The state, with the reason of a failure as this audience may read it.
     pub fn state_for(&self, audience: Audience) -> UpstreamState {
-        self.state_with(|error| error.for_audience(audience, Some(&self.transport.lock())))
+        self.state_with(|error| error.for_audience(audience, Some(&self.config.transport.lock())))
     }
 
     /// The state, with the reason of a failure converted for its reader.
@@ -638,6 +514,123 @@ impl PooledServer {
             method: method.to_owned(),
             waited_ms: millis(waited),
         }
+    }
+
+    async fn wait_for_late_writes(&self, connection: &Connection) {
+        if connection.is_process() && self.config.options.lock().may_save_late {
+            self.files.wait_for_late_writes(&self.placement.cluster).await;
+        }
+    }
+
+    /// `tool` is `None` for a prompt or resource.
+    async fn begin_call_at_process(&self, tool: Option<&str>) -> CallAtProcess<'_> {
+        self.files
+            .begin_call(tool.is_some_and(|tool| !self.lists.is_read_only(tool)))
+            .await
+    }
+
+    /// Whether the server has issued a session ID for this connection.
+    pub fn has_session(&self) -> bool {
+        self.handshake
+            .info
+            .load()
+            .as_ref()
+            .is_some_and(|info| info.process.has_session_id)
+    }
+
+    /// Whether other nodes send requests to this connection, although the server is not placed.
+    pub fn is_placed_session(&self) -> bool {
+        let is_of_person = is_of_person(&self.connection_key) && self.has_session() && !self.is_personal;
+        is_of_person || self.has_session_of_all()
+    }
+
+    /// Whether the connection has the placed session that all callers share.
+    pub fn has_session_of_all(&self) -> bool {
+        is_of_all_callers(&self.connection_key)
+            && self.has_session()
+            && self.session.stored_sessions().is_some()
+    }
+
+    /// The server has asked for roots, and got none.
+    pub fn roots_refused(&self) {
+        if !self.handshake.note_roots_request() {
+            return;
+        }
+        self.log.note(
+            "the server asks for roots, and gets none: it would use one client's roots for all. To give each client its \
+             own process or connection, use --sharing per_session",
+        );
+        if let Some(info) = self.handshake.info.load_full() {
+            self.handshake.store_info(&info);
+            self.share_state();
+        }
+    }
+
+    /// A call has failed because the process uses the older era. The next process does not inherit this.
+    pub fn note_newer_era_needed(&self) {
+        if let Some(info) = self.handshake.info.load_full() {
+            let mut info = UpstreamInfo::clone(&info);
+            info.process.needs_modern_era = true;
+            self.handshake.store_info(&info);
+            self.share_state();
+        }
+    }
+
+    /// Returns a connection that can answer this request. Starts the process if necessary.
+    pub async fn ready_for(
+        &self,
+        method: &str,
+        deadline: Deadline,
+    ) -> Result<Arc<Connection>, UpstreamError> {
+        loop {
+            let connection = self.ready(deadline).await?;
+            if !connection.is_dormant() || is_recorded(method) {
+                return Ok(connection);
+            }
+            connection.connection_context.wake();
+        }
+    }
+
+    /// The error without the sensitive data that [guards](troupe_policy::guards) mask or refuse in results: errors can quote the
+    /// server's output.
+    pub fn masked(&self, error: UpstreamError) -> UpstreamError {
+        error.with_text(|text| self.masked_text(text))
+    }
+
+    /// The same for the text of an error.
+    pub fn masked_text(&self, text: String) -> String {
+        match self.gate.guards() {
+            Some(guards) => guards.mask_text(&self.name, text),
+            None => text,
+        }
+    }
+
+    /// Whether one principal or session uses this connection, so that the server's output is private.
+    pub fn is_private(&self) -> bool {
+        !self.connection_key.identity.is_shared()
+    }
+
+    /// Whether this is the shared connection to a server with separate accounts: calls never use it.
+    pub fn is_without_account(&self) -> bool {
+        self.is_personal && self.account.is_none()
+    }
+
+    /// The transport of this connection.
+    pub fn transport_to_connect(&self) -> Transport {
+        let transport = self.config.transport.lock();
+        match self.is_without_account() {
+            true => transport.without_account_values(),
+            false => transport.clone(),
+        }
+    }
+
+    /// The server's list of this kind, cached until the server announces a change.
+    pub async fn list(
+        self: &Arc<Self>,
+        kind: ListKind,
+        deadline: Deadline,
+    ) -> Result<Arc<Vec<Descriptor>>, UpstreamError> {
+        lists::read_list(self, kind, deadline).await
     }
 
     /// Requests a connection from the actor. All waiting callers cause one message.

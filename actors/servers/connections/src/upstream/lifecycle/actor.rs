@@ -19,8 +19,10 @@ use super::state::{Lifecycle, LifecycleAction, Phase};
 use super::{attempt, hang};
 use crate::upstream::call::calls::HELD_FOR;
 use crate::upstream::call::circuit::CircuitTransition;
+use crate::upstream::call::pooled_server::idle_stop;
 use crate::upstream::call::pooled_server::{ConnectionState, Pause, PooledServer};
 use crate::upstream::credentials::resolution;
+use crate::upstream::disclosure;
 use crate::upstream::messages::{UpstreamEvent, UpstreamMessage};
 use crate::upstream::placed::UpstreamNews;
 use crate::upstream::transport::connection::Connection;
@@ -56,7 +58,7 @@ impl UpstreamActor {
         let pause_max = Duration::from_millis(pooled_server.settings.backoff_ms_max);
         let restart_wait = Duration::from_millis(pooled_server.settings.restart_wait_ms_max);
         let mut lifecycle = Lifecycle::new(pause_max, restart_wait);
-        lifecycle.set_polls(!pooled_server.is_process());
+        lifecycle.set_polls(!pooled_server.config.is_process());
         Self {
             pooled_server,
             secrets,
@@ -122,11 +124,11 @@ impl UpstreamActor {
             outdated.abort();
         }
         self.pooled_server.circuit.reset();
-        self.pooled_server.forget_roots_request();
-        *self.pooled_server.era.lock() = hint;
-        self.pooled_server.set_rejects_clients(false);
+        self.pooled_server.handshake.forget_roots_request();
+        *self.pooled_server.handshake.era.lock() = hint;
+        self.pooled_server.handshake.set_rejects_clients(false);
         let old = self.pooled_server.state();
-        self.lifecycle.set_polls(!self.pooled_server.is_process());
+        self.lifecycle.set_polls(!self.pooled_server.config.is_process());
         let todo = self.lifecycle.reconfigured();
         self.pooled_server.publish(ConnectionState::Idle);
         self.carry_out(todo, ctx);
@@ -161,7 +163,7 @@ impl UpstreamActor {
             return;
         }
         let info = Arc::clone(&connection.info);
-        *self.pooled_server.era.lock() = Some(info.era);
+        *self.pooled_server.handshake.era.lock() = Some(info.era);
         self.pooled_server
             .log
             .begin_phase(&match connection.is_dormant() {
@@ -173,7 +175,7 @@ impl UpstreamActor {
             });
         tracing::info!(server = %self.pooled_server.name, era = %info.era, "connected");
         self.pooled_server.lists.forget_all();
-        self.pooled_server.store_info(&info);
+        self.pooled_server.handshake.store_info(&info);
         self.pooled_server
             .calls
             .set_has_tasks(!info.capabilities["tasks"].is_null());
@@ -185,7 +187,7 @@ impl UpstreamActor {
         );
         self.watch_process(&connection, ctx);
         self.pooled_server.publish(ConnectionState::Ready(connection));
-        self.pooled_server.subscriptions_lost();
+        self.pooled_server.resubscriber.subscriptions_lost();
         self.emit(UpstreamEvent::Up {
             server: self.pooled_server.name.clone(),
             era: info.era,
@@ -216,17 +218,17 @@ impl UpstreamActor {
         let current = self
             .current(id)
             .filter(|current| !current.connection_context.is_gone());
-        let Some((connection, wait)) = current.zip(pooled_server.idle_stop_in()) else {
+        let Some((connection, wait)) = current.zip(idle_stop::idle_stop_in(&pooled_server)) else {
             return;
         };
         if !wait.is_zero() {
             ctx.send_after(wait, UpstreamMessage::IdleCheck(id));
         } else if let Some(recording) = recording {
-            let dormant = Arc::new(pooled_server.dormant(recording, on_notice(ctx)));
+            let dormant = Arc::new(idle_stop::dormant(&pooled_server, recording, on_notice(ctx)));
             pooled_server
                 .log
                 .note("idle: the process stops until the next call");
-            pooled_server.store_info(&dormant.info);
+            pooled_server.handshake.store_info(&dormant.info);
             self.watch_process(&dormant, ctx);
             pooled_server.publish(ConnectionState::Ready(dormant));
             ctx.spawn("stop the idle process", async move {
@@ -234,7 +236,10 @@ impl UpstreamActor {
             });
         } else {
             ctx.spawn_to_self("read the lists of the idle process", async move {
-                UpstreamMessage::Recorded(id, pooled_server.record(&connection).await.map(Box::new))
+                UpstreamMessage::Recorded(
+                    id,
+                    idle_stop::record(&pooled_server, &connection).await.map(Box::new),
+                )
             });
         }
     }
@@ -244,10 +249,8 @@ impl UpstreamActor {
         if let Some(former) = self.hang_watch.take() {
             former.abort();
         }
-        if let Some(wait) = self
-            .pooled_server
-            .first_idle_check()
-            .filter(|_| connection.is_process())
+        if let Some(wait) =
+            idle_stop::first_idle_check(&self.pooled_server).filter(|_| connection.is_process())
         {
             ctx.send_after(
                 wait,
@@ -291,7 +294,7 @@ impl UpstreamActor {
             .log
             .begin_phase(&format!("not connected: {reason}"));
         // The node's log can be exported.
-        let logged = self.pooled_server.for_others(error.clone());
+        let logged = disclosure::for_others(&self.pooled_server, error.clone());
         tracing::warn!(server = %self.pooled_server.name, error = %logged, "not connected");
         self.emit(UpstreamEvent::Down {
             server: self.pooled_server.name.clone(),
@@ -310,7 +313,7 @@ impl UpstreamActor {
                     uri,
                 });
             }
-            Notice::SessionRenewed => self.pooled_server.session_begun(),
+            Notice::SessionRenewed => self.pooled_server.resubscriber.session_begun(),
             Notice::RootsRefused => self.pooled_server.roots_refused(),
             Notice::QuestionHeld => {
                 ctx.send_after(HELD_FOR, UpstreamMessage::HeldQuestionsDue);
@@ -329,7 +332,7 @@ impl UpstreamActor {
                     server: server.clone(),
                     reason: reason.clone(),
                 };
-                let logged = self.pooled_server.for_others(error.clone());
+                let logged = disclosure::for_others(&self.pooled_server, error.clone());
                 tracing::warn!(%server, reason = %logged, "connection lost");
                 self.last_error = Some(error);
                 let todo = self.lifecycle.lost(Instant::now(), fastrand::f64());
@@ -378,8 +381,8 @@ impl UpstreamActor {
         // Only the shared connection reports whether the server is connected, and only on the node that runs the server.
         let is_of_connection = matches!(event, UpstreamEvent::Up { .. } | UpstreamEvent::Down { .. });
         let is_of_server = self.pooled_server.connection_key.is_shared()
-            && !self.pooled_server.is_finishing()
-            && !self.pooled_server.is_further_replica();
+            && !self.pooled_server.phase.is_finishing()
+            && !self.pooled_server.placement.is_further_replica();
         if is_of_connection && !is_of_server {
             return;
         }
@@ -465,7 +468,7 @@ impl Actor for UpstreamActor {
             UpstreamMessage::Settled(reply) => reply.send(()),
             UpstreamMessage::Turned(turn) => self.circuit_changed(turn),
             UpstreamMessage::Reconfigured(transport) => {
-                *self.pooled_server.transport.lock() = transport;
+                *self.pooled_server.config.transport.lock() = transport;
                 self.reconnect(None, ctx);
             }
             UpstreamMessage::NewerEraNeeded { restarts, reply } => {
@@ -486,9 +489,9 @@ impl Actor for UpstreamActor {
             }
             UpstreamMessage::SecretsRead { fingerprint } => {
                 // A server whose secret was deleted keeps running until its next start.
-                let in_use = *self.pooled_server.secrets_in_use.lock();
+                let in_use = *self.pooled_server.config.secrets_in_use.lock();
                 if fingerprint.is_some() && fingerprint != in_use {
-                    *self.pooled_server.secrets_in_use.lock() = fingerprint;
+                    *self.pooled_server.config.secrets_in_use.lock() = fingerprint;
                     self.pooled_server.log.note("reconnecting: a secret has changed");
                     self.reconnect(None, ctx);
                 }
@@ -516,7 +519,7 @@ impl Actor for UpstreamActor {
         // Operators can read snapshots, too.
         let pooled_server = &self.pooled_server;
         let last_error = self.last_error.clone();
-        let last_error = last_error.map(|error| pooled_server.for_others(error).to_string());
+        let last_error = last_error.map(|error| disclosure::for_others(&pooled_server, error).to_string());
         let lists = pooled_server
             .lists
             .sizes()
@@ -526,9 +529,9 @@ impl Actor for UpstreamActor {
             "server": pooled_server.name,
             "for": pooled_server.connection_key.identity.to_string(),
             "clients_can": pooled_server.connection_key.profile.to_string(),
-            "transport": pooled_server.transport.lock().kind(),
-            "connection": pooled_server.state_with(|error| pooled_server.for_others(error)),
-            "info": pooled_server.info.load_full().filter(|_| !pooled_server.is_private()),
+            "transport": pooled_server.config.transport.lock().kind(),
+            "connection": pooled_server.state_with(|error| disclosure::for_others(&pooled_server, error)),
+            "info": pooled_server.handshake.info.load_full().filter(|_| !pooled_server.is_private()),
             "calls_in_flight": pooled_server.calls.len(),
             "calls": pooled_server.calls.begun(),
             "failures": self.lifecycle.failures(),

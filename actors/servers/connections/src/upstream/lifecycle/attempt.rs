@@ -8,6 +8,8 @@ use troupe_runtime::Deadline;
 
 use super::connect::{ConnectFailure, ConnectionDependencies, connect};
 use crate::upstream::call::pooled_server::PooledServer;
+use crate::upstream::call::pooled_server::idle_stop;
+use crate::upstream::credentials::account::handle::as_login_to_connect;
 use crate::upstream::credentials::account::{connect_without_account, may_lack_account};
 use crate::upstream::credentials::resolution;
 use crate::upstream::messages::connect_error;
@@ -30,7 +32,7 @@ pub(super) async fn run(
         return Err(UpstreamError::Stopped(server));
     }
     // Before the start timeout begins: the files may have to come from another node.
-    if pooled_server.is_process()
+    if pooled_server.config.is_process()
         && let Err(reason) = pooled_server.processes.before_start().await
     {
         return Err(UpstreamError::Unreachable { server, reason });
@@ -47,11 +49,11 @@ pub(super) async fn run(
         is_legacy: pooled_server.connection_key.is_legacy,
         identity: pooled_server.connection_key.identity.clone(),
         session: None,
-        options: pooled_server.options.lock().clone(),
+        options: pooled_server.config.options.lock().clone(),
         startup: Arc::new(startup),
         processes: Some(Arc::clone(&pooled_server.processes)),
         install_attempt: InstallAttempt {
-            requested_at: *pooled_server.restarted_at.lock(),
+            requested_at: *pooled_server.config.restarted_at.lock(),
             fallback_date: None,
         },
         test: None,
@@ -59,29 +61,36 @@ pub(super) async fn run(
     let endpoint = match resolution::resolve(&server, &transport, secrets, bearers, deadline).await {
         Ok(endpoint) => endpoint,
         Err(SecretFailure { code, reason }) => {
-            *pooled_server.secrets_in_use.lock() = None;
+            *pooled_server.config.secrets_in_use.lock() = None;
             if code == Code::AccountNeeded && pooled_server.is_without_account() {
                 return Ok(connect_without_account(pooled_server, &dependencies));
             }
             return Err(UpstreamError::Secret { server, reason, code });
         }
     };
-    *pooled_server.secrets_in_use.lock() = Some(endpoint.fingerprint());
-    if is_first && let Some(recording) = pooled_server.recorded().await {
-        return Ok(pooled_server.dormant(recording, dependencies.on_notice));
+    *pooled_server.config.secrets_in_use.lock() = Some(endpoint.fingerprint());
+    if is_first && let Some(recording) = idle_stop::recorded(&pooled_server).await {
+        return Ok(idle_stop::dormant(
+            &pooled_server,
+            recording,
+            dependencies.on_notice,
+        ));
     }
-    dependencies.session = pooled_server.session_to_resume(&endpoint);
-    let hint = *pooled_server.era.lock();
+    dependencies.session = pooled_server.session.session_to_resume(&endpoint);
+    let hint = *pooled_server.handshake.era.lock();
     let mut connected = connect(&endpoint, &dependencies, hint).await;
-    let lacks_account = |failure: &ConnectFailure| may_lack_account(failure, pooled_server.is_process());
+    let lacks_account =
+        |failure: &ConnectFailure| may_lack_account(failure, pooled_server.config.is_process());
     if pooled_server.is_without_account() && connected.as_ref().is_err_and(lacks_account) {
         connected = Ok(connect_without_account(pooled_server, &dependencies));
     }
     if pooled_server.connection_key.is_legacy {
-        let rejects = |failure: &ConnectFailure| failure.is_rejection(pooled_server.is_process());
-        pooled_server.set_rejects_clients(connected.as_ref().is_err_and(rejects));
+        let rejects = |failure: &ConnectFailure| failure.is_rejection(pooled_server.config.is_process());
+        pooled_server
+            .handshake
+            .set_rejects_clients(connected.as_ref().is_err_and(rejects));
     }
     connected
-        .map_err(|failure| pooled_server.as_login_to_connect(failure))
+        .map_err(|failure| as_login_to_connect(&pooled_server, failure))
         .map_err(|failure| pooled_server.on_this_node(connect_error(&server, failure)))
 }

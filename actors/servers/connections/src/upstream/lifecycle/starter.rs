@@ -18,6 +18,7 @@ use crate::upstream::call::connection_key::{ConnectionKey, Identity};
 use crate::upstream::call::connection_pool::UpstreamConnectionPool;
 use crate::upstream::call::lists::keep_lists;
 use crate::upstream::call::pooled_server::PooledServer;
+use crate::upstream::credentials::account::tool_list::may_have_login;
 use crate::upstream::messages::{StarterMessage, UpstreamEvent, UpstreamMessage};
 use crate::upstream::placed;
 use crate::upstream::session::{self, SessionEnd};
@@ -251,7 +252,9 @@ impl Starter {
             let is_elsewhere = self.connection_pool.places_sessions()
                 && pooled_server.is_placed_session()
                 && matches!(
-                    self.connection_pool.cluster.locate(&pooled_server.address),
+                    self.connection_pool
+                        .cluster
+                        .locate(&pooled_server.placement.address),
                     ActorLocation::At(..)
                 );
             if !is_elsewhere {
@@ -329,10 +332,12 @@ impl Starter {
     fn update(&self, pooled_server: &PooledServer, transport: &Transport) {
         let name = &pooled_server.name;
         pooled_server.calls.allow(self.calls_max(name));
-        *pooled_server.start_timeout.lock() = self.connection_pool.servers.start_timeout(name);
-        let is_restart_due = pooled_server.is_restart_due(self.connection_pool.restarted_at(name));
-        *pooled_server.options.lock() = self.connection_pool.servers.connect_options(name);
-        let mut current = pooled_server.transport.lock();
+        *pooled_server.config.start_timeout.lock() = self.connection_pool.servers.start_timeout(name);
+        let is_restart_due = pooled_server
+            .config
+            .is_restart_due(self.connection_pool.restarted_at(name));
+        *pooled_server.config.options.lock() = self.connection_pool.servers.connect_options(name);
+        let mut current = pooled_server.config.transport.lock();
         // Set at once: the same change may be reported twice, but must restart the server once.
         if is_restart_due || *current != *transport {
             let reconfigured = UpstreamMessage::Reconfigured(transport.clone());
@@ -356,7 +361,8 @@ impl Starter {
                     pooled_server.session.set_end(SessionEnd::Finished);
                     self.stop_dedicated(&pooled_server, ctx);
                 }
-            } else if pooled_server.may_have_login(change) || change.concerns(&pooled_server.transport.lock())
+            } else if may_have_login(&pooled_server, change)
+                || change.concerns(&pooled_server.config.transport.lock())
             {
                 // A rejected message is recorded as a dead letter; the next start reads the secret.
                 let _ = pooled_server.mailbox.tell(UpstreamMessage::SecretsChanged);
@@ -379,7 +385,9 @@ impl Starter {
         let (idle_max, open_sessions) = (self.idle_max(), self.connection_pool.open_sessions());
         // The session of all callers lasts as long as the shared connection does.
         let is_unused = |server: &&Arc<PooledServer>| {
-            !server.is_used_by(&open_sessions) && server.idle_for() > idle_max && !server.has_session_of_all()
+            !server.activity.is_used_by(&open_sessions)
+                && server.idle_for() > idle_max
+                && !server.has_session_of_all()
         };
         for pooled_server in dedicated.values().filter(is_unused) {
             pooled_server.session.finish_if_clients_are_gone();
@@ -388,7 +396,7 @@ impl Starter {
         self.release_sessions(ctx);
         // A shared process stays, but forgets the users whose sessions have ended.
         for pooled_server in self.connection_pool.shared.load().values() {
-            pooled_server.is_used_by(&open_sessions);
+            pooled_server.activity.is_used_by(&open_sessions);
         }
         let check_every = (idle_max / 2).min(IDLE_CHECK_EVERY_MAX);
         ctx.send_after(check_every, StarterMessage::EndIdle);

@@ -65,7 +65,7 @@ impl FinishingServers {
         let mut servers = self.servers.lock();
         let mut all = servers.iter();
         let at = all.position(|server| {
-            server.is_finishing() && server.name == *name && server.connection_key == *connection_key
+            server.phase.is_finishing() && server.name == *name && server.connection_key == *connection_key
         })?;
         let returned = servers.swap_remove(at);
         returned.return_here();
@@ -88,7 +88,7 @@ impl Finishing {
             tokio::time::sleep(CHECK_EVERY).await;
         }
         // Otherwise the server has returned to this node.
-        if self.pooled_server.is_finishing() && remove_from(&self.servers, &self.pooled_server) {
+        if self.pooled_server.phase.is_finishing() && remove_from(&self.servers, &self.pooled_server) {
             end(&self.cluster, &self.supervisor, &self.pooled_server).await;
         }
     }
@@ -111,7 +111,7 @@ fn remove_from(servers: &Servers, pooled_server: &Arc<PooledServer>) -> bool {
 
 /// Whether running calls may finish on this node. Without a lease, or while it is suspended, a process ends at once.
 pub(super) fn may_finish(cluster: &ClusterHandle, pooled_server: &PooledServer) -> bool {
-    cluster.holds_lease() && !pooled_server.is_suspended()
+    cluster.holds_lease() && !pooled_server.phase.is_suspended()
 }
 
 /// Ends a server's process on this node.

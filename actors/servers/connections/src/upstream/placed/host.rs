@@ -32,6 +32,7 @@ use super::question::{ANSWERS, Answer, Answered, Listed, Part, Question, Text, c
 use crate::upstream::call::connection_key::ConnectionKey;
 use crate::upstream::call::connection_pool::UpstreamConnectionPool;
 use crate::upstream::call::pooled_server::PooledServer;
+use crate::upstream::call::pooled_server::newer_era;
 use crate::upstream::long::{Listener, Order, run_here};
 use crate::upstream::messages::{CallOptions, StarterMessage};
 use crate::upstream::params::Envelope;
@@ -163,13 +164,18 @@ impl EntityHost for UpstreamsHost {
         // A drain does not wait for servers that cannot leave.
         let membership = connection_pool.cluster.membership();
         let stays = |pooled_server: &PooledServer| {
-            let placement = pooled_server.address.placement_in(&membership.placements);
+            let placement = pooled_server
+                .placement
+                .address
+                .placement_in(&membership.placements);
             placement.is_some_and(|placement| placement.stays.is_some())
         };
         let placed = all
             .iter()
             .filter(|pooled_server| pooled_server.is_placed() && !stays(pooled_server));
-        let addresses: HashSet<_> = placed.map(|pooled_server| &pooled_server.address).collect();
+        let addresses: HashSet<_> = placed
+            .map(|pooled_server| &pooled_server.placement.address)
+            .collect();
         addresses.len()
     }
 }
@@ -239,7 +245,13 @@ async fn answer(
     }
     let pooled_server = connection_pool.server_for(server, &key, deadline).await?;
     match question {
-        Question::NewerEra => as_json(&*pooled_server.use_newer_era(deadline).await?, &context.parts).await,
+        Question::NewerEra => {
+            as_json(
+                &*newer_era::use_newer_era(&pooled_server, deadline).await?,
+                &context.parts,
+            )
+            .await
+        }
         Question::Ready | Question::ReadyFor { .. } => {
             as_json(&*pooled_server.ready(deadline).await?.info, &context.parts).await
         }
@@ -366,9 +378,11 @@ async fn hand_over(connection_pool: &OpaqueArc<UpstreamConnectionPool>, owned: &
         tracing::debug!(%error, "the starter did not respond while servers were moving");
     }
     let all = connection_pool.all();
-    let suspended = all.iter().filter(|pooled_server| pooled_server.is_suspended());
-    for pooled_server in
-        suspended.filter(|pooled_server| owned(&pooled_server.address.key) && pooled_server.may_run())
+    let suspended = all
+        .iter()
+        .filter(|pooled_server| pooled_server.phase.is_suspended());
+    for pooled_server in suspended
+        .filter(|pooled_server| owned(&pooled_server.placement.address.key) && pooled_server.may_run())
     {
         pooled_server.suspend(false);
     }
@@ -381,13 +395,13 @@ async fn hand_over(connection_pool: &OpaqueArc<UpstreamConnectionPool>, owned: &
 /// Suspends servers while their owner is unknown, and ends those that other nodes own.
 async fn release_foreign(connection_pool: &OpaqueArc<UpstreamConnectionPool>, owned: &Owned) {
     let is_foreign = |pooled_server: &PooledServer| {
-        if !pooled_server.is_placed() || owned(&pooled_server.address.key) {
+        if !pooled_server.is_placed() || owned(&pooled_server.placement.address.key) {
             return false;
         }
-        match connection_pool.cluster.locate(&pooled_server.address) {
+        match connection_pool.cluster.locate(&pooled_server.placement.address) {
             ActorLocation::Here(_) => false,
             ActorLocation::At(..) => true,
-            ActorLocation::Nowhere(_) => !pooled_server.is_suspended() && !pooled_server.suspend(true),
+            ActorLocation::Nowhere(_) => !pooled_server.phase.is_suspended() && !pooled_server.suspend(true),
         }
     };
     let mut foreign = connection_pool.all();

@@ -101,10 +101,14 @@ fn running(connection_pool: &UpstreamConnectionPool) -> Vec<(Address, bool)> {
     let membership = connection_pool.cluster.membership();
     let mut running = BTreeMap::new();
     for server in connection_pool.all() {
-        let is_hashed = server.address.placement_in(&membership.placements).is_none();
-        if is_hashed && server.is_process() && server.may_run() && server.is_started() {
+        let is_hashed = server
+            .placement
+            .address
+            .placement_in(&membership.placements)
+            .is_none();
+        if is_hashed && server.config.is_process() && server.may_run() && server.is_started() {
             let is_idle = server.may_move(&open_sessions);
-            *running.entry(server.address.clone()).or_insert(true) &= is_idle;
+            *running.entry(server.placement.address.clone()).or_insert(true) &= is_idle;
         }
     }
     running.into_iter().collect()

@@ -32,10 +32,15 @@ impl UpstreamConnectionPool {
         let Some(shared) = shared.get(name) else {
             return false;
         };
-        shared.info.load().as_ref().is_some_and(|info| match info.era {
-            Era::Legacy => info.process.has_session_id,
-            Era::Modern => shared.session.legacy_has_sessions(),
-        })
+        shared
+            .handshake
+            .info
+            .load()
+            .as_ref()
+            .is_some_and(|info| match info.era {
+                Era::Legacy => info.process.has_session_id,
+                Era::Modern => shared.session.legacy_has_sessions(),
+            })
     }
 
     /// Whether this node can reach a majority, and all nodes agree where a session is.

@@ -14,6 +14,7 @@ use tokio::time::Instant;
 use troupe_policy::guards::with_notice;
 use troupe_protocol::access::Principal;
 use troupe_protocol::jsonrpc::RawReply;
+use troupe_protocol::server::ServerName;
 use troupe_protocol::upstream::UpstreamInfo;
 use troupe_runtime::boxed;
 
@@ -21,6 +22,7 @@ use super::last_use::LastUse;
 use super::route::{is_of_all_callers, is_of_person};
 use super::store::{ResumableSession, StoredSessions};
 use crate::upstream::call::calls::CallerId;
+use crate::upstream::call::connection_key::ConnectionKey;
 use crate::upstream::call::pooled_server::PooledServer;
 use crate::upstream::messages::CallOptions;
 use crate::upstream::params::Envelope;
@@ -65,8 +67,10 @@ pub(in crate::upstream) struct CallInSession {
 }
 
 /// The use of sessions over one pooled connection.
-#[derive(Default)]
 pub(in crate::upstream) struct SessionUse {
+    name: ServerName,
+    connection_key: ConnectionKey,
+    store: Option<Arc<StoredSessions>>,
     state: Mutex<UseState>,
     /// Only at the shared connection to a modern server.
     legacy_has_sessions: AtomicBool,
@@ -98,6 +102,16 @@ struct KnownClient {
 }
 
 impl SessionUse {
+    pub fn new(name: ServerName, connection_key: ConnectionKey, store: Option<Arc<StoredSessions>>) -> Self {
+        Self {
+            name,
+            connection_key,
+            store,
+            state: Mutex::default(),
+            legacy_has_sessions: AtomicBool::new(false),
+        }
+    }
+
     pub fn legacy_has_sessions(&self) -> bool {
         self.legacy_has_sessions.load(Ordering::Relaxed)
     }
@@ -132,31 +146,10 @@ impl SessionUse {
             state.end = Some(SessionEnd::Finished);
         }
     }
-}
-
-impl PooledServer {
-    /// Whether the server has issued a session ID for this connection.
-    pub(in crate::upstream) fn has_session(&self) -> bool {
-        self.info
-            .load()
-            .as_ref()
-            .is_some_and(|info| info.process.has_session_id)
-    }
-
-    /// Whether other nodes send requests to this connection, although the server is not placed.
-    pub(in crate::upstream) fn is_placed_session(&self) -> bool {
-        let is_of_person = is_of_person(&self.connection_key) && self.has_session() && !self.is_personal;
-        is_of_person || self.has_session_of_all()
-    }
-
-    /// Whether the connection has the placed session that all callers share.
-    pub(in crate::upstream) fn has_session_of_all(&self) -> bool {
-        is_of_all_callers(&self.connection_key) && self.has_session() && self.stored_sessions().is_some()
-    }
 
     /// `None` for the sessions that each node has for itself.
-    fn stored_sessions(&self) -> Option<&StoredSessions> {
-        let sessions = self.settings.stored_sessions.as_deref()?;
+    pub fn stored_sessions(&self) -> Option<&StoredSessions> {
+        let sessions = self.store.as_deref()?;
         let key = &self.connection_key;
         let is_stored =
             !key.identity.is_shared() || (is_of_all_callers(key) && sessions.is_shared_by_all(&self.name));
@@ -183,7 +176,7 @@ impl PooledServer {
         let restarted_at_ms = sessions.restarted_at_ms(&self.name);
         digest.update(restarted_at_ms.to_be_bytes());
         let stored = sessions.get(&self.name, &self.connection_key);
-        let mut state = self.session.state.lock();
+        let mut state = self.state.lock();
         state.endpoint_digest = hex::encode(digest.finalize());
         state.restarted_at_ms = restarted_at_ms;
         let stored = stored.unwrap_or_else(|error| {
@@ -208,7 +201,7 @@ impl PooledServer {
         let mut call = CallInSession {
             kind: ClientKind::WithoutSession,
             client: client.finish(),
-            restarted_at_ms: self.session.state.lock().restarted_at_ms,
+            restarted_at_ms: self.state.lock().restarted_at_ms,
             principal: options.principal.clone(),
             answered_early_at: None,
         };
@@ -232,10 +225,11 @@ impl PooledServer {
     /// over this connection, or that of its client.
     pub(in crate::upstream) async fn after_call_in_session(
         &self,
+        connection: Option<Arc<Connection>>,
         call: CallInSession,
         reply: RawReply,
     ) -> RawReply {
-        let Some(connection) = self.connection() else {
+        let Some(connection) = connection else {
             return reply;
         };
         let header = connection.http_link().and_then(|link| link.session_id());
@@ -253,7 +247,7 @@ impl PooledServer {
         let is_known_to_client;
         let to_store;
         {
-            let mut state = self.session.state.lock();
+            let mut state = self.state.lock();
             state.last_client = call.kind;
             let is_replaced = state.last_id.as_ref().is_some_and(|last| last != id);
             has_notice = is_replaced || state.needs_notice;
@@ -306,7 +300,7 @@ impl PooledServer {
         let person = call.principal.as_deref().map(Principal::identity);
         let stored = self.stored_sessions().zip(person.as_deref());
         let has_changed = {
-            let state = self.session.state.lock();
+            let state = self.state.lock();
             let known = state.clients.get(&call.client);
             known.map(|known| known.session_id != id)
         };
@@ -320,12 +314,12 @@ impl PooledServer {
             return true;
         }
         // Before the write, which the client's other calls then do not repeat.
-        self.session.remember(call.client, id, STORE_AGAIN_AFTER);
+        self.remember(call.client, id, STORE_AGAIN_AFTER);
         if let Some((sessions, person)) = stored
             && let Err(error) = sessions.put_use(&self.name, person, &used).await
         {
             tracing::debug!(server = %self.name, %error, "cannot store a client's use of a session");
-            self.session.remember(call.client, id, RETRY_AFTER);
+            self.remember(call.client, id, RETRY_AFTER);
         }
         has_notice
     }
@@ -337,7 +331,7 @@ impl PooledServer {
         if let Err(error) = sessions.put(&self.name, &self.connection_key, &session).await {
             return tracing::debug!(server = %self.name, %error, "cannot store the session at a server");
         }
-        let mut state = self.session.state.lock();
+        let mut state = self.state.lock();
         if state.last_id.as_deref() == Some(session.id.as_bytes()) {
             state.is_stored = true;
             state.store_at = Some(Instant::now() + STORE_AGAIN_AFTER);
@@ -349,10 +343,10 @@ impl PooledServer {
         let Some(sessions) = self.stored_sessions() else {
             return;
         };
-        let end = self.session.state.lock().end;
+        let end = self.state.lock().end;
         match end {
             None => {
-                let state = self.session.state.lock();
+                let state = self.state.lock();
                 if let Some(link) = connection.http_link()
                     && let Some(id) = link.session_id()
                     && state.is_stored

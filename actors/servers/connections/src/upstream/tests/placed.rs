@@ -205,7 +205,7 @@ async fn a_moving_server_finishes_its_calls_and_continues_on_the_new_owner() {
     let pooled_server = nodes.beds[0].upstreams.pooled_server(&name(&server)).unwrap();
     // The call ends after the handover has begun, and before the handover stops waiting for it.
     let finishing = while_the_clock_stands(async {
-        while !pooled_server.is_moving() {
+        while !pooled_server.phase.is_moving() {
             tokio::task::yield_now().await;
         }
         let listed = nodes.beds[0].upstreams.calls();
@@ -331,7 +331,7 @@ async fn without_a_lease_servers_are_suspended_at_once_even_if_the_starter_is_bu
     nodes.net.lose_lease(0);
     let node = nodes.net.node(0);
     let settling = tokio::spawn(async move { node.settle().await });
-    let stands_still = || pooled_server.is_suspended();
+    let stands_still = || pooled_server.phase.is_suspended();
     testkit::eventually(testkit::PATIENCE, stands_still)
         .await
         .unwrap();

@@ -365,7 +365,7 @@ async fn make(
     let Some(pooled_server) = pooled_server else {
         return Ok(Outcome::NOTHING);
     };
-    pooled_server.keep_subscriptions(subscriptions);
+    pooled_server.resubscriber.keep_subscriptions(subscriptions);
     let connection = match (
         pooled_server
             .connection()
@@ -382,7 +382,7 @@ async fn make(
     };
     made.begin_at(Where::Connection(
         connection.connection_context.connection,
-        pooled_server.sessions_begun(),
+        pooled_server.resubscriber.sessions_begun(),
     ));
     let wanted = subscriptions.wants.lock().of_all();
     match connection.info.era {

@@ -151,7 +151,7 @@ impl UpstreamsHandle {
     /// Restarts the server's connections on this node now. Other nodes restart theirs when they read the server's
     /// entry.
     pub async fn restart(&self, name: &ServerName, requested_at: Option<Timestamp>) {
-        let is_due = |pooled_server: &Arc<PooledServer>| pooled_server.is_restart_due(requested_at);
+        let is_due = |pooled_server: &Arc<PooledServer>| pooled_server.config.is_restart_due(requested_at);
         let (due, followed) = self
             .connection_pool
             .connections_to(name)
@@ -182,7 +182,7 @@ impl UpstreamsHandle {
 /// Replaces connections, for example to use a new login.
 async fn reconnect(connections: Vec<Arc<PooledServer>>) {
     for pooled_server in connections {
-        let transport = pooled_server.transport.lock().clone();
+        let transport = pooled_server.config.transport.lock().clone();
         // A rejected message is recorded as a dead letter; the next attempt to connect uses the login anyway.
         let _ = pooled_server
             .mailbox

@@ -14,6 +14,7 @@ use crate::upstream::call::connection_key::{ConnectionKey, Identity};
 use crate::upstream::call::pooled_server::PooledServer;
 use crate::upstream::call::processes::{Homes, ServerProcesses, owner_of};
 use crate::upstream::call::running_calls::RunningCalls;
+use crate::upstream::disclosure;
 use crate::upstream::placed::address_of;
 use crate::upstream::transport::connection::Connection;
 
@@ -51,9 +52,9 @@ impl Drop for PausedProcesses {
     /// A process that is suspended for lack of a lease stays so.
     fn drop(&mut self) {
         for (server, connection) in &self.0 {
-            connection.suspend(server.is_suspended());
+            connection.suspend(server.phase.is_suspended());
             // The lease may have ended just now.
-            if server.is_suspended() {
+            if server.phase.is_suspended() {
                 connection.suspend(true);
             }
         }
@@ -115,7 +116,9 @@ impl UpstreamsHandle {
         let pool = &self.connection_pool;
         let pooled_server = pool.server_for(name, &ConnectionKey::SHARED, deadline).await?;
         let ready = pooled_server.ready(deadline).await;
-        ready.map(drop).map_err(|error| pooled_server.for_others(error))
+        ready
+            .map(drop)
+            .map_err(|error| disclosure::for_others(&pooled_server, error))
     }
 
     /// As [`Self::start_here`], and has the process list its tools.
@@ -157,7 +160,7 @@ impl UpstreamsHandle {
     pub fn processes_in_home(&self, name: &ServerName, home: &str) -> HomeProcesses {
         let calls = self.processes(name).calls_of(owner_of(home));
         let mut servers = self.connection_pool.connections_to(name);
-        servers.retain(|server| Arc::ptr_eq(&server.calls_in_home, &calls));
+        servers.retain(|server| Arc::ptr_eq(&server.files.calls_in_home, &calls));
         HomeProcesses { calls, servers }
     }
 

@@ -94,7 +94,11 @@ impl UpstreamHandle {
         match &self.target {
             Target::Live {
                 pooled_server, info, ..
-            } => pooled_server.info.load_full().unwrap_or_else(|| Arc::clone(info)),
+            } => pooled_server
+                .handshake
+                .info
+                .load_full()
+                .unwrap_or_else(|| Arc::clone(info)),
             Target::Placed(placed) => placed.info(),
             Target::Builtin(builtin) => builtin.server.info(),
         }
@@ -106,7 +110,7 @@ impl UpstreamHandle {
             Target::Live {
                 pooled_server, info, ..
             } => {
-                let known = pooled_server.info.load();
+                let known = pooled_server.handshake.info.load();
                 known.as_ref().map_or(info.era, |known| known.era)
             }
             Target::Placed(_) | Target::Builtin(_) => self.info().era,
@@ -118,7 +122,7 @@ impl UpstreamHandle {
         let Target::Live { pooled_server, .. } = &self.target else {
             return None;
         };
-        let is_registered = matches!(*pooled_server.transport.lock(), Transport::Sse { .. });
+        let is_registered = matches!(*pooled_server.config.transport.lock(), Transport::Sse { .. });
         let connection = pooled_server.connection();
         let is_sse = connection.is_some_and(|connection| connection.is_sse());
         (is_sse && !is_registered).then_some("sse")
@@ -356,7 +360,7 @@ impl UpstreamHandle {
     pub fn own_problem(&self, error: &RawValue) -> Option<OwnProblem> {
         let is_own = match &self.target {
             Target::Builtin(_) => true,
-            Target::Live { pooled_server, .. } => pooled_server.is_described(),
+            Target::Live { pooled_server, .. } => pooled_server.config.is_described(),
             Target::Placed(placed) => placed.is_described(),
         };
         let error = ErrorObject::read(error).filter(|_| is_own)?;
@@ -480,7 +484,7 @@ async fn request_dedicated(
         .await
     {
         // A connection that is about to close rejects new requests.
-        Err(UpstreamError::Stopped(_)) if pooled_server.is_moving() => {
+        Err(UpstreamError::Stopped(_)) if pooled_server.phase.is_moving() => {
             let pooled_server = connection_pool
                 .server_for(
                     &pooled_server.name,

@@ -17,27 +17,25 @@ pub(crate) const BUSY_RESULT: &str = r#"{"_meta":{"troupe/busy":true}}"#;
 /// How long a process has to answer itself.
 const ANSWERED_WITHIN: Duration = Duration::from_millis(500);
 
-impl PooledServer {
-    /// Makes Troupe's own `ping` or `server/discover`.
-    pub(super) async fn probe(
-        self: &Arc<Self>,
-        method: &str,
-        params: Option<&RawValue>,
-        options: CallOptions,
-    ) -> Result<RawReply, UpstreamError> {
-        let pause = ANSWERED_WITHIN.min(options.deadline.remaining() / 4);
-        let busy = async {
-            loop {
-                tokio::time::sleep(pause).await;
-                if self.calls.is_busy() {
-                    return RawValue::from_string(BUSY_RESULT.to_owned());
-                }
+/// Makes Troupe's own `ping` or `server/discover`.
+pub(super) async fn probe(
+    pooled_server: &Arc<PooledServer>,
+    method: &str,
+    params: Option<&RawValue>,
+    options: CallOptions,
+) -> Result<RawReply, UpstreamError> {
+    let pause = ANSWERED_WITHIN.min(options.deadline.remaining() / 4);
+    let busy = async {
+        loop {
+            tokio::time::sleep(pause).await;
+            if pooled_server.calls.is_busy() {
+                return RawValue::from_string(BUSY_RESULT.to_owned());
             }
-        };
-        tokio::select! {
-            biased;
-            reply = self.request_traced(method, Envelope::read(params), options) => reply,
-            Ok(result) = busy, if self.is_process() => Ok(RawReply::Result(result)),
         }
+    };
+    tokio::select! {
+        biased;
+        reply = pooled_server.request_traced(method, Envelope::read(params), options) => reply,
+        Ok(result) = busy, if pooled_server.config.is_process() => Ok(RawReply::Result(result)),
     }
 }

@@ -1,24 +1,46 @@
 //! What a connection does for the files of its process: calls wait while the files are copied, writes to disks are noticed, and the
 //! process has time to save before it is stopped.
 
+use parking_lot::Mutex;
+use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
+use tokio::time::Instant;
+use troupe_cluster::ClusterHandle;
+use troupe_processes::single_process::SingleProcess;
+use troupe_server_log::LogRing;
 
-use super::{PooledServer, millis};
+use crate::upstream::call::connection_key::Identity;
 use crate::upstream::call::disk_writes::Cause;
+use crate::upstream::call::disk_writes::DiskWrites;
+use crate::upstream::call::processes::ServerProcesses;
 use crate::upstream::call::running_calls::RunningCall;
+use crate::upstream::call::running_calls::RunningCalls;
 use crate::upstream::transport::connection::Connection;
 
 /// How long after a change a process keeps running. Callers wait as long when its server moves or restarts.
 const SAVES_WITHIN: Duration = Duration::from_secs(2);
 const LEASE_CHECK_EVERY: Duration = Duration::from_millis(20);
 
+pub(in crate::upstream) struct ProcessFiles {
+    single_process: Arc<SingleProcess>,
+    /// The calls of all connections whose processes share a home with this one's.
+    pub calls_in_home: Arc<RunningCalls>,
+    disk_writes: Mutex<DiskWrites>,
+    /// Held while the cause of writes is looked for.
+    checking_writes: tokio::sync::Mutex<()>,
+    processes: Arc<ServerProcesses>,
+    /// The end of the last call of a tool that is not read-only.
+    last_changed_at: Mutex<Option<Instant>>,
+    log: Arc<LogRing>,
+}
+
 /// A call that a process works on.
 pub(super) struct CallAtProcess<'a> {
     /// Present while the end of the call has to be checked for writes.
-    watched: Option<&'a PooledServer>,
+    watched: Option<&'a ProcessFiles>,
     /// Present unless the call only reads.
-    changed: Option<&'a PooledServer>,
+    changed: Option<&'a ProcessFiles>,
     _running: RunningCall<'a>,
 }
 
@@ -26,28 +48,42 @@ impl CallAtProcess<'_> {
     /// Returns whether the process has written to a disk.
     pub fn end(mut self) -> bool {
         let watched = self.watched.take();
-        watched.is_some_and(|server| server.disk_writes.lock().call_ends(&server.single_process))
+        watched.is_some_and(|files| files.disk_writes.lock().call_ends(&files.single_process))
     }
 }
 
 impl Drop for CallAtProcess<'_> {
     /// The next check finds the writes of a call that was given up.
     fn drop(&mut self) {
-        if let Some(server) = self.changed {
-            let now_ms = millis(server.made.elapsed());
-            server.last_changed_ms.store(now_ms.max(1), Ordering::Relaxed);
+        if let Some(files) = self.changed {
+            *files.last_changed_at.lock() = Some(Instant::now());
         }
-        if let Some(server) = self.watched {
-            server.disk_writes.lock().call_ends(&server.single_process);
+        if let Some(files) = self.watched {
+            files.disk_writes.lock().call_ends(&files.single_process);
         }
     }
 }
 
-impl PooledServer {
-    /// `tool` is `None` for a prompt or resource.
-    pub(super) async fn begin_call_at_process(&self, tool: Option<&str>) -> CallAtProcess<'_> {
+impl ProcessFiles {
+    pub fn new(
+        single_process: Arc<SingleProcess>,
+        processes: Arc<ServerProcesses>,
+        owner: &Identity,
+        log: Arc<LogRing>,
+    ) -> Self {
+        Self {
+            single_process,
+            calls_in_home: processes.calls_of(&owner.home_owner()),
+            disk_writes: Mutex::default(),
+            checking_writes: tokio::sync::Mutex::default(),
+            processes,
+            last_changed_at: Mutex::default(),
+            log,
+        }
+    }
+
+    pub(super) async fn begin_call(&self, may_change: bool) -> CallAtProcess<'_> {
         let running = self.calls_in_home.begin().await;
-        let may_change = tool.is_some_and(|tool| !self.lists.is_read_only(tool));
         let mut watched = None;
         if self.processes.watches_writes()
             && may_change
@@ -66,15 +102,13 @@ impl PooledServer {
     }
 
     /// Comes before the input of a process is closed. A server may save after its answer, and many end as soon as their input does.
-    pub(super) async fn wait_for_late_writes(&self, connection: &Connection) {
-        let changed_ms = self.last_changed_ms.load(Ordering::Relaxed);
-        if changed_ms == 0 || !connection.is_process() || !self.options.lock().may_save_late {
+    pub(super) async fn wait_for_late_writes(&self, cluster: &ClusterHandle) {
+        let Some(changed_at) = *self.last_changed_at.lock() else {
             return;
-        }
-        let until = Duration::from_millis(changed_ms) + SAVES_WITHIN;
+        };
         // Without a lease, another node may run the server.
-        while self.cluster.holds_lease() && !self.single_process.ids().is_empty() {
-            if self.made.elapsed() >= until {
+        while cluster.holds_lease() && !self.single_process.ids().is_empty() {
+            if changed_at.elapsed() >= SAVES_WITHIN {
                 // Only a process that still runs shows its writes. They may bind the server, and so stop its move.
                 return self.check_writes().await;
             }

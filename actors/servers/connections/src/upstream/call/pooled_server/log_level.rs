@@ -3,6 +3,7 @@
 
 use std::borrow::Cow;
 
+use parking_lot::Mutex;
 use serde_json::value::RawValue;
 use tokio::time::{Instant, timeout_at};
 use troupe_outbound::UpstreamError;
@@ -17,58 +18,67 @@ use crate::upstream::params::Envelope;
 /// The level for clients that have set none, once another client has set one at the server.
 const USUAL: LogLevel = LogLevel::Info;
 
-impl PooledServer {
-    /// The lowest level that a caller gets; `None` if it gets all messages.
-    pub(super) fn log_level_for(&self, wanted: Option<LogLevel>) -> Option<LogLevel> {
-        wanted.or_else(|| self.server_log_level().map(|_| USUAL))
-    }
+#[derive(Default)]
+pub(super) struct LogLevelState {
+    /// The log level that a client has set, with the session and connection that it applies to.
+    current: Mutex<Option<((u64, u64), LogLevel)>>,
+    /// Held while the log level is set.
+    changing: tokio::sync::Mutex<()>,
+}
 
-    /// A client has set its level: the server gets it if it logs less than that.
-    pub(super) async fn set_log_level(
-        self: &std::sync::Arc<Self>,
-        params: Option<&RawValue>,
-        options: CallOptions,
-    ) -> Result<RawReply, UpstreamError> {
-        let wanted = params.and_then(|params| edit::string_member(params, "level"));
-        let wanted = wanted.and_then(|level| LogLevel::of(&level));
-        let (Some(params), Some(wanted)) = (params, wanted) else {
-            return self
-                .request_traced(method::LOGGING_SET_LEVEL, Envelope::read(params), options)
-                .await;
-        };
-        // Clients that have set no level share the connection.
-        let level = wanted.min(USUAL);
-        let (began, deadline) = (Instant::now(), options.connect_deadline());
-        let locked = timeout_at(deadline.instant(), self.log_level_change.lock()).await;
-        let Ok(_one_at_a_time) = locked else {
-            return Err(self.timeout_error(method::LOGGING_SET_LEVEL, began.elapsed()));
-        };
-        if self.server_log_level().is_some_and(|set| set <= level)
-            && let Ok(done) = RawValue::from_string("{}".to_owned())
-        {
-            return Ok(RawReply::Result(done));
-        }
-        let changed = with_level(params, level);
-        let params = changed.as_deref().or(Some(params));
-        let reply = self
+/// The lowest level that a caller gets; `None` if it gets all messages.
+pub(super) fn log_level_for(pooled_server: &PooledServer, wanted: Option<LogLevel>) -> Option<LogLevel> {
+    wanted.or_else(|| server_log_level(&pooled_server).map(|_| USUAL))
+}
+
+/// A client has set its level: the server gets it if it logs less than that.
+pub(super) async fn set_log_level(
+    pooled_server: &std::sync::Arc<PooledServer>,
+    params: Option<&RawValue>,
+    options: CallOptions,
+) -> Result<RawReply, UpstreamError> {
+    let wanted = params.and_then(|params| edit::string_member(params, "level"));
+    let wanted = wanted.and_then(|level| LogLevel::of(&level));
+    let (Some(params), Some(wanted)) = (params, wanted) else {
+        return pooled_server
             .request_traced(method::LOGGING_SET_LEVEL, Envelope::read(params), options)
-            .await?;
-        if matches!(reply, RawReply::Result(_)) {
-            *self.log_level.lock() = self.session_now().map(|session| (session, level));
-        }
-        Ok(reply)
+            .await;
+    };
+    // Clients that have set no level share the connection.
+    let level = wanted.min(USUAL);
+    let (began, deadline) = (Instant::now(), options.connect_deadline());
+    let locked = timeout_at(deadline.instant(), pooled_server.log_level.changing.lock()).await;
+    let Ok(_one_at_a_time) = locked else {
+        return Err(pooled_server.timeout_error(method::LOGGING_SET_LEVEL, began.elapsed()));
+    };
+    if server_log_level(&pooled_server).is_some_and(|set| set <= level)
+        && let Ok(done) = RawValue::from_string("{}".to_owned())
+    {
+        return Ok(RawReply::Result(done));
     }
+    let changed = with_level(params, level);
+    let params = changed.as_deref().or(Some(params));
+    let reply = pooled_server
+        .request_traced(method::LOGGING_SET_LEVEL, Envelope::read(params), options)
+        .await?;
+    if matches!(reply, RawReply::Result(_)) {
+        *pooled_server.log_level.current.lock() = session_now(&pooled_server).map(|session| (session, level));
+    }
+    Ok(reply)
+}
 
-    /// The level that was set at the server, if its session is still the same.
-    fn server_log_level(&self) -> Option<LogLevel> {
-        let (session, level) = (*self.log_level.lock())?;
-        (self.session_now() == Some(session)).then_some(level)
-    }
+/// The level that was set at the server, if its session is still the same.
+fn server_log_level(pooled_server: &PooledServer) -> Option<LogLevel> {
+    let (session, level) = (*pooled_server.log_level.current.lock())?;
+    (session_now(&pooled_server) == Some(session)).then_some(level)
+}
 
-    fn session_now(&self) -> Option<(u64, u64)> {
-        let connection = self.connection()?;
-        Some((connection.connection_context.connection, self.sessions_begun()))
-    }
+fn session_now(pooled_server: &PooledServer) -> Option<(u64, u64)> {
+    let connection = pooled_server.connection()?;
+    Some((
+        connection.connection_context.connection,
+        pooled_server.resubscriber.sessions_begun(),
+    ))
 }
 
 fn with_level(params: &RawValue, level: LogLevel) -> Option<Box<RawValue>> {

@@ -11,21 +11,22 @@ use troupe_runtime::Deadline;
 use super::PooledServer;
 use crate::upstream::messages::UpstreamMessage;
 
-impl PooledServer {
-    /// Notes in the process's information that it needs the newer era, and returns that information. A command of release 0.4 or
-    /// earlier restarts in that era instead, if this was its first call: later ones may have left state.
-    pub async fn use_newer_era(&self, deadline: Deadline) -> Result<Arc<UpstreamInfo>, UpstreamError> {
-        let connection = self.ready(deadline).await?;
-        if connection.info.era == Era::Legacy {
-            let restarts = self.options.lock().era_policy == EraPolicy::LegacyUnlessTasks
-                && connection.calls_received.load(Ordering::Relaxed) == 1;
-            let needed = self.mailbox.ask(
-                |reply| UpstreamMessage::NewerEraNeeded { restarts, reply },
-                deadline,
-            );
-            // If the actor does not answer, the era stays.
-            let _ = needed.await;
-        }
-        Ok(Arc::clone(&self.ready(deadline).await?.info))
+/// Notes in the process's information that it needs the newer era, and returns that information. A command of release 0.4 or
+/// earlier restarts in that era instead, if this was its first call: later ones may have left state.
+pub(in crate::upstream) async fn use_newer_era(
+    pooled_server: &PooledServer,
+    deadline: Deadline,
+) -> Result<Arc<UpstreamInfo>, UpstreamError> {
+    let connection = pooled_server.ready(deadline).await?;
+    if connection.info.era == Era::Legacy {
+        let restarts = pooled_server.config.options.lock().era_policy == EraPolicy::LegacyUnlessTasks
+            && connection.calls_received.load(Ordering::Relaxed) == 1;
+        let needed = pooled_server.mailbox.ask(
+            |reply| UpstreamMessage::NewerEraNeeded { restarts, reply },
+            deadline,
+        );
+        // If the actor does not answer, the era stays.
+        let _ = needed.await;
     }
+    Ok(Arc::clone(&pooled_server.ready(deadline).await?.info))
 }

@@ -33,10 +33,14 @@ use super::{PooledServer, millis};
 use crate::upstream::call::calls::{CallerId, NewCall, ProgressTo};
 use crate::upstream::call::circuit::{CallOutcome, CircuitTransition};
 use crate::upstream::call::lists;
+use crate::upstream::call::pooled_server::busy;
+use crate::upstream::call::pooled_server::log_level;
 use crate::upstream::call::retry::{self, RETRIES_MAX};
+use crate::upstream::credentials::account::handle::as_login;
 use crate::upstream::failure::Failure;
 use crate::upstream::messages::{CallOptions, UpstreamMessage};
 use crate::upstream::params::Envelope;
+use crate::upstream::refusals;
 use crate::upstream::transport::connection::{Call, Connection};
 use crate::upstream::transport::dormant::is_recorded;
 use crate::upstream::transport::http::{self, Mirror, ParamHeaders};
@@ -52,16 +56,19 @@ impl PooledServer {
         options: CallOptions,
     ) -> Result<RawReply, UpstreamError> {
         if method == method::LOGGING_SET_LEVEL {
-            return boxed(|| self.set_log_level(envelope.params, options)).await;
+            return boxed(|| log_level::set_log_level(self, envelope.params, options)).await;
         }
         if options.principal.is_none() && matches!(method, method::PING | method::DISCOVER) {
-            return boxed(|| self.probe(method, envelope.params, options)).await;
+            return boxed(|| busy::probe(self, method, envelope.params, options)).await;
         }
         let in_session = (method == method::TOOLS_CALL && self.has_session())
-            .then(|| self.begin_call_in_session(envelope, &options));
+            .then(|| self.session.begin_call_in_session(envelope, &options));
         let reply = self.request_traced(method, envelope, options).await?;
         if let Some(call) = in_session {
-            return Ok(self.after_call_in_session(call, reply).await);
+            return Ok(self
+                .session
+                .after_call_in_session(self.connection(), call, reply)
+                .await);
         }
         match &reply {
             RawReply::Result(page) if method == method::TOOLS_LIST && lists::has_annotations(page) => {
@@ -82,7 +89,7 @@ impl PooledServer {
         envelope: Envelope<'_>,
         options: CallOptions,
     ) -> Result<RawReply, UpstreamError> {
-        self.touch();
+        self.activity.touch();
         let name = envelope.subject(method);
         let token = envelope.progress_token().map(RawValue::to_owned);
         let outgoing = Outgoing {
@@ -110,16 +117,16 @@ impl PooledServer {
             progress: options.progress.map(|sender| ProgressTo {
                 token,
                 sender,
-                log_level: self.log_level_for(options.log_level),
+                log_level: log_level::log_level_for(self, options.log_level),
             }),
             questions: options.questions,
             long_call: options.long_call,
         };
         if let Some(caller) = outgoing
             .caller
-            .filter(|_| !self.connection_key.is_shared() || self.is_process())
+            .filter(|_| !self.connection_key.is_shared() || self.config.is_process())
         {
-            self.users.note(caller);
+            self.activity.note_caller(caller);
         }
         // Pinned and borrowed: a future passed by value is stored in both async frames.
         let work = pin!(self.call_with_retries(call, &outgoing));
@@ -132,10 +139,9 @@ impl PooledServer {
             work,
         )
         .await;
-        self.touch();
+        self.activity.touch();
         if !is_recorded(method) {
-            let now_ms = self.last_used_ms.load(Ordering::Relaxed);
-            self.last_called_ms.store(now_ms.max(1), Ordering::Relaxed);
+            self.activity.note_call();
         }
         if CALLS.contains(&method) {
             self.mailbox
@@ -187,7 +193,7 @@ impl PooledServer {
     ) -> (CallOutcome, Result<RawReply, UpstreamError>) {
         let (server, method) = (&self.name, outgoing.method);
         let not_made = |error| (CallOutcome::Nothing, Err(error));
-        let permit = match self.circuit.enter(self.made.elapsed()) {
+        let permit = match self.circuit.enter(self.activity.age()) {
             Ok(permit) => permit,
             Err(wait) => {
                 return not_made(UpstreamError::CircuitOpen {
@@ -203,7 +209,7 @@ impl PooledServer {
         // A handover first marks the server and then reads the table: either it waits for this call, or this call
         // sees the mark and goes to the new owner.
         let waits = method == method::TOOLS_CALL && !outgoing.precedes_move;
-        if self.is_moving() || (waits && self.is_leaving()) {
+        if self.phase.is_moving() || (waits && self.is_leaving()) {
             return not_made(UpstreamError::Stopped(server.clone()));
         }
         let id = open.id;
@@ -221,7 +227,7 @@ impl PooledServer {
         if let Ok(reply) = &reply {
             self.calls.note_reply(id, reply);
         }
-        if let Some(transition) = permit.record(outcome, self.made.elapsed()) {
+        if let Some(transition) = permit.record(outcome, self.activity.age()) {
             self.circuit_changed(transition);
         }
         (outcome, reply)
@@ -307,10 +313,10 @@ impl PooledServer {
             }
             let answered = connection.call(&call).await;
             abandon.disarm();
-            let answered = self.with_refusals(&connection, &call, answered);
+            let answered = refusals::with_refusals(self, &connection, &call, answered);
             // Before the answer, so that the server does not fail over without what it has acknowledged.
             if at_process.is_some_and(CallAtProcess::end) {
-                boxed(|| self.check_writes()).await;
+                boxed(|| self.files.check_writes()).await;
             }
             match answered {
                 // The server has not executed the call: its tool names other headers than in the last list.
@@ -338,7 +344,7 @@ impl PooledServer {
                             .lost("the server now requires an account");
                     }
                     let outcome = CallOutcome::of(&failure);
-                    let error = self.as_login(failure).into_error(&self.name, method);
+                    let error = as_login(self, failure).into_error(&self.name, method);
                     let mut error = self.masked(error);
                     if let UpstreamError::Died { retryable, .. } = &mut error {
                         *retryable = self.is_repeatable(outgoing);
@@ -419,8 +425,8 @@ impl PooledServer {
             ))
         });
         in_time.map_err(|failure| match failure {
-            Failure::NotSent(_) if self.is_moving() => UpstreamError::Stopped(self.name.clone()),
-            failure => self.masked(self.as_login(failure).into_error(&self.name, method)),
+            Failure::NotSent(_) if self.phase.is_moving() => UpstreamError::Stopped(self.name.clone()),
+            failure => self.masked(as_login(self, failure).into_error(&self.name, method)),
         })
     }
 }

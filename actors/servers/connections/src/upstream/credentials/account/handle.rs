@@ -162,27 +162,28 @@ impl UpstreamHandle {
     }
 }
 
-impl PooledServer {
-    /// The error of this connection. Rejected credentials of an account count as a missing login: the owner can set
-    /// new ones. The shared connection has no account, so its error tells people to connect theirs.
-    pub(in crate::upstream) fn as_login(&self, failure: Failure) -> Failure {
-        match failure {
-            Failure::Refused { status: 401, .. } if self.account.is_some() => Failure::NeedsLogin,
-            Failure::Refused { status: 401, .. } if self.is_personal => Failure::NotSent(format!(
-                "the server requires an account. Connect your account on the page My accounts, or with \
+/// The error of this connection. Rejected credentials of an account count as a missing login: the owner can set
+/// new ones. The shared connection has no account, so its error tells people to connect theirs.
+pub(in crate::upstream) fn as_login(pooled_server: &PooledServer, failure: Failure) -> Failure {
+    match failure {
+        Failure::Refused { status: 401, .. } if pooled_server.account.is_some() => Failure::NeedsLogin,
+        Failure::Refused { status: 401, .. } if pooled_server.is_personal => Failure::NotSent(format!(
+            "the server requires an account. Connect your account on the page My accounts, or with \
                  `troupe account connect {}`",
-                self.name
-            )),
-            failure => failure,
-        }
+            pooled_server.name
+        )),
+        failure => failure,
     }
+}
 
-    /// The same for an attempt to connect.
-    pub(in crate::upstream) fn as_login_to_connect(&self, failure: ConnectFailure) -> ConnectFailure {
-        match failure {
-            ConnectFailure::Other(failure) => ConnectFailure::Other(self.as_login(failure)),
-            failure @ ConnectFailure::CommandNotFound { .. } => failure,
-        }
+/// The same for an attempt to connect.
+pub(in crate::upstream) fn as_login_to_connect(
+    pooled_server: &PooledServer,
+    failure: ConnectFailure,
+) -> ConnectFailure {
+    match failure {
+        ConnectFailure::Other(failure) => ConnectFailure::Other(as_login(&pooled_server, failure)),
+        failure @ ConnectFailure::CommandNotFound { .. } => failure,
     }
 }
 

@@ -15,9 +15,9 @@
 //! [`Accounts::Personal`]: troupe_protocol::server::Accounts::Personal
 
 mod exchange;
-mod handle;
+pub(in crate::upstream) mod handle;
 mod secrets;
-mod tool_list;
+pub(in crate::upstream) mod tool_list;
 
 use troupe_protocol::access::{SecretName, SecretTemplate, TemplateError, TemplatePart};
 use troupe_protocol::server::ServerName;

@@ -107,27 +107,12 @@ impl UpstreamConnectionPool {
     }
 }
 
-impl PooledServer {
-    /// Whether this is the shared connection to a server with separate accounts: calls never use it.
-    pub(in crate::upstream) fn is_without_account(&self) -> bool {
-        self.is_personal && self.account.is_none()
-    }
-
-    /// Whether an administrator may have logged in to a server that is also connected without a login.
-    pub(in crate::upstream) fn may_have_login(&self, change: &SecretChange) -> bool {
-        let is_login = |secret: &SecretName| secret.as_str() == format!("server/{}/oauth/login", self.name);
-        (self.is_without_account() || self.is_described())
-            && matches!(change, SecretChange::One(secret) if is_login(secret))
-    }
-
-    /// The transport of this connection.
-    pub(in crate::upstream) fn transport_to_connect(&self) -> Transport {
-        let transport = self.transport.lock();
-        match self.is_without_account() {
-            true => transport.without_account_values(),
-            false => transport.clone(),
-        }
-    }
+/// Whether an administrator may have logged in to a server that is also connected without a login.
+pub(in crate::upstream) fn may_have_login(pooled_server: &PooledServer, change: &SecretChange) -> bool {
+    let is_login =
+        |secret: &SecretName| secret.as_str() == format!("server/{}/oauth/login", pooled_server.name);
+    (pooled_server.is_without_account() || pooled_server.config.is_described())
+        && matches!(change, SecretChange::One(secret) if is_login(secret))
 }
 
 /// Whether a connection may have failed because it has no account.
@@ -155,7 +140,7 @@ pub(in crate::upstream) fn connect_without_account(
     dependencies
         .log
         .note("the server requires an account; only callers with an account see its tools");
-    let url = match &*pooled_server.transport.lock() {
+    let url = match &*pooled_server.config.transport.lock() {
         Transport::StreamableHttp { url, .. } | Transport::Sse { url, .. } => Url::parse(url).ok(),
         Transport::OpenApi { base_url, .. } => Url::parse(base_url).ok(),
         // A gRPC service does not answer plain HTTP requests.
