@@ -9,6 +9,7 @@
 //! - `messages`: messages to the registry, [`RegistryHandle`]
 //! - `state`: its decisions, pure; `record`: what is stored, and which version is the latest; `storage`: the replicated records
 //! - `draft`: from what a user gives to a checked operation that holds no secret; `process`: sandbox and idle stop
+//! - `options`: checks and sets the options of a new or changed server
 //! - `placement`: the settings that say on which nodes a process may run; `passed_headers`: the headers of clients that a server gets
 //! - `data_path`: whether a command names a data file, which binds it to a node
 //! - `answer_within`: the settings that let tool calls outlive their callers
@@ -34,6 +35,7 @@ pub mod install;
 mod list;
 mod messages;
 mod official;
+mod options;
 pub mod package_locks;
 mod passed_headers;
 mod placement;

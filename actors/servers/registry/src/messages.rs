@@ -18,6 +18,7 @@ use troupe_store::Store;
 
 use crate::error::RegistryError;
 use crate::import::ImportContext;
+use crate::options;
 use crate::placement::PlacementSettings;
 use crate::process::check_install_format;
 use crate::set_aside::{SetAside, SetAsideTree};
@@ -234,7 +235,7 @@ impl RegistryHandle {
     /// # Errors
     /// When the name is taken or no slug, a field is wrong, or the entry or its secrets cannot be stored.
     pub async fn register(&self, new: NewServer, by: &Principal) -> Result<Arc<ServerEntry>, RegistryError> {
-        PlacementSettings::of_new(&new).check_format(self.cluster_format())?;
+        PlacementSettings::of_patch(&options::of_new(&new)).check_format(self.cluster_format())?;
         check_install_format(
             new.sandbox.as_ref(),
             new.libraries_as_of.is_some(),

@@ -19,15 +19,6 @@ pub(crate) struct PlacementSettings {
 }
 
 impl PlacementSettings {
-    pub fn of_new(new: &NewServer) -> Self {
-        Self {
-            on: new.on.clone(),
-            stateless: new.stateless,
-            replicas: new.replicas,
-            generation: new.generation,
-        }
-    }
-
     pub fn of_patch(patch: &ServerPatch) -> Self {
         Self {
             on: patch.on.clone(),

@@ -23,6 +23,7 @@ use crate::data_path::DataPaths;
 use crate::draft::check::check_accounts;
 use crate::draft::{self, DraftTransport, DraftValue, DraftValues, LOCAL_NAMESPACE, seal};
 use crate::error::RegistryError;
+use crate::options;
 use crate::passed_headers;
 use crate::placement::{self, PlacementSettings};
 use crate::process::check_install_format;
@@ -244,7 +245,7 @@ impl RegistryDraft {
         wanted: &NewServer,
         by: &str,
     ) -> Result<Vec<SecretName>, RegistryError> {
-        PlacementSettings::of_new(wanted).check_format(self.format)?;
+        PlacementSettings::of_patch(&options::of_new(wanted)).check_format(self.format)?;
         check_install_format(
             wanted.sandbox.as_ref(),
             wanted.libraries_as_of.is_some(),

@@ -30,6 +30,7 @@ use crate::import::{self, ImportContext};
 use crate::messages::{
     CurrentFormat, MAILBOX_MESSAGES_MAX, RegistryContext, RegistryEvent, RegistryHandle, RegistryMessage,
 };
+use crate::options;
 use crate::placement::PlacementSettings;
 use crate::record::ServerRecord;
 use crate::secrets::SecretSealer;
@@ -502,10 +503,7 @@ pub(super) fn registration_of(
     sealer: &dyn SecretSealer,
     adapt: impl FnOnce(&mut DraftTransport),
 ) -> Result<(Registration, Secrets), RegistryError> {
-    let (sandbox, idle_stop_ms) = (new.sandbox.clone(), new.idle_stop_ms);
-    let placement = PlacementSettings::of_new(&new);
-    let (sharing_chosen, pass_headers) = (new.sharing.map(|_| true), new.pass_headers.clone());
-    let (of_server_ms, of_tools_ms) = (new.answer_within_ms, new.tool_answer_within_ms.clone());
+    let patch = options::of_new(&new);
     let origin = new.origin.clone();
     let libraries_as_of = new.libraries_as_of;
     let mut draft = Draft::from_new(new)?;
@@ -520,30 +518,16 @@ pub(super) fn registration_of(
     let mut operation = Operation {
         enabled: draft.enabled,
         transport,
-        labels: draft.labels,
         owner,
-        call_timeout_ms: draft.call_timeout_ms,
-        start_timeout_ms: draft.start_timeout_ms,
-        sharing: draft.sharing,
-        sharing_chosen,
-        pass_headers,
-        accounts: draft.accounts,
-        token_audience: draft.token_audience,
-        tool_timeouts_ms: draft.tool_timeouts_ms,
-        calls_max: draft.calls_max,
-        process_per_capabilities: draft.process_per_capabilities,
-        ca_certificate: draft.ca_certificate,
         origin,
         ..Operation::default()
     };
-    process::change(&mut operation, sandbox.as_ref(), idle_stop_ms)?;
+    options::apply(&mut operation, &patch)?;
     if libraries_as_of.is_some() && package_locks::runner_of(&operation).is_none() {
         let detail = "can be set only for npx or uvx in the sandbox; remove it";
         return Err(RegistryError::field("libraries_as_of", detail));
     }
     operation.libraries.as_of = libraries_as_of;
-    placement.apply(&mut operation)?;
-    answer_within::change(&mut operation, of_server_ms, &of_tools_ms)?;
     let registration = Registration {
         name: draft.name,
         manifest: draft.manifest,

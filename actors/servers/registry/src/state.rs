@@ -23,6 +23,7 @@ use crate::draft::check::{
 };
 use crate::draft::{LOCAL_NAMESPACE, seal};
 use crate::error::RegistryError;
+use crate::options;
 use crate::placement::{self, PlacementSettings};
 use crate::record::{Assembly, DeletedServer, PublishedVersion, ServerRecord, version};
 use crate::{answer_within, package_locks, passed_headers, process};
@@ -229,53 +230,13 @@ impl RegistryState {
             operation.libraries = Libraries::default();
             operation.last_upgrade = None;
         }
-        if let Some(labels) = &patch.labels {
-            operation.labels = checked_labels(labels.clone())?;
-        }
-        if let Some(owner) = &patch.owner {
-            operation.owner.clone_from(owner);
-        }
-        if let Some(call_timeout_ms) = patch.call_timeout_ms {
-            operation.call_timeout_ms = checked_call_timeout(Some(call_timeout_ms))?;
-        }
-        if let Some(start_timeout_ms) = patch.start_timeout_ms {
-            operation.start_timeout_ms = checked_start_timeout(Some(start_timeout_ms))?;
-        }
         let options = ConnectOptions::of(operation);
-        if let Some(sharing) = patch.sharing {
-            (operation.sharing, operation.sharing_chosen) = (sharing, Some(true));
-        }
-        if let Some(accounts) = patch.accounts {
-            operation.accounts = accounts;
-        }
-        if let Some(audience) = &patch.token_audience {
-            operation.token_audience = Some(audience.clone());
-        }
+        options::apply(operation, patch)?;
         check_accounts(operation, patch.accounts)?;
-        if !patch.tool_timeouts_ms.is_empty() {
-            let before = std::mem::take(&mut operation.tool_timeouts_ms);
-            operation.tool_timeouts_ms =
-                checked_tool_times("tool_timeouts_ms", before, &patch.tool_timeouts_ms)?;
-        }
-        answer_within::change(operation, patch.answer_within_ms, &patch.tool_answer_within_ms)?;
-        if let Some(is_separate) = patch.process_per_capabilities {
-            operation.process_per_capabilities = is_separate;
-        }
-        if patch.ca_certificate.is_some() {
-            operation.ca_certificate = checked_ca_certificate(patch.ca_certificate.as_deref())?;
-        }
-        process::change(operation, patch.sandbox.as_ref(), patch.idle_stop_ms)?;
-        if let Some(names) = &patch.pass_headers {
-            operation.pass_headers.clone_from(names);
-        }
         passed_headers::check(operation)?;
-        PlacementSettings::of_patch(patch).apply(operation)?;
         placement::follow_transport(operation, Some(&before.operation));
         if ConnectOptions::of(operation) != options {
             request_restart(operation, now);
-        }
-        if let Some(calls_max) = patch.calls_max {
-            operation.calls_max = checked_calls_max(Some(calls_max))?;
         }
         if let Some(enabled) = patch.enabled {
             operation.enabled = enabled;

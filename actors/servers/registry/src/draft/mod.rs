@@ -90,16 +90,6 @@ pub(crate) struct Draft {
     pub manifest: ServerJson,
     pub transport: Option<DraftTransport>,
     pub enabled: bool,
-    pub labels: Vec<String>,
-    pub call_timeout_ms: Option<u64>,
-    pub start_timeout_ms: Option<u64>,
-    pub sharing: Sharing,
-    pub accounts: Accounts,
-    pub token_audience: Option<String>,
-    pub tool_timeouts_ms: BTreeMap<String, u32>,
-    pub calls_max: Option<u32>,
-    pub process_per_capabilities: bool,
-    pub ca_certificate: Option<String>,
 }
 
 impl Draft {
@@ -107,17 +97,6 @@ impl Draft {
     pub fn from_new(new: NewServer) -> Result<Self, RegistryError> {
         let name = draft_name(&new)?;
         let enabled = new.enabled;
-        let labels = checked_labels(new.labels.clone())?;
-        let call_timeout_ms = checked_call_timeout(new.call_timeout_ms)?;
-        let start_timeout_ms = checked_start_timeout(new.start_timeout_ms)?;
-        let sharing = new.sharing.unwrap_or_default();
-        let accounts = new.accounts.unwrap_or_default();
-        let token_audience = new.token_audience.clone();
-        let tool_timeouts_ms =
-            checked_tool_times("tool_timeouts_ms", BTreeMap::new(), &new.tool_timeouts_ms)?;
-        let calls_max = checked_calls_max(new.calls_max)?;
-        let process_per_capabilities = new.process_per_capabilities.unwrap_or_default();
-        let ca_certificate = checked_ca_certificate(new.ca_certificate.as_deref())?;
         let manifest = match &new.manifest {
             Some(manifest) => (**manifest).clone(),
             None => local_manifest(&name, new.title.clone(), new.description.clone()),
@@ -145,16 +124,6 @@ impl Draft {
             manifest,
             transport,
             enabled: enabled.unwrap_or(is_complete),
-            labels,
-            call_timeout_ms,
-            start_timeout_ms,
-            sharing,
-            accounts,
-            token_audience,
-            tool_timeouts_ms,
-            calls_max,
-            process_per_capabilities,
-            ca_certificate,
         })
     }
 }

@@ -1,12 +1,22 @@
 #![allow(clippy::unwrap_used)]
 
 use serde_json::json;
-use troupe_protocol::server::ServerPatch;
+use troupe_protocol::server::{Operation, ServerPatch, Sharing};
 
 use super::*;
+use crate::options;
 
 fn new(value: serde_json::Value) -> NewServer {
     serde_json::from_value(value).unwrap()
+}
+
+fn with_options(value: serde_json::Value) -> Result<Operation, RegistryError> {
+    let new = new(value);
+    let patch = options::of_new(&new);
+    Draft::from_new(new)?;
+    let mut operation = Operation::default();
+    options::apply(&mut operation, &patch)?;
+    Ok(operation)
 }
 
 fn server() -> ServerName {
@@ -46,7 +56,7 @@ fn a_command_is_enabled_at_once_and_a_manifest_when_it_is_complete() {
 
 #[test]
 fn who_shares_a_server_is_one_of_three_and_all_unless_said() {
-    let shared = |value| Draft::from_new(new(value)).unwrap().sharing;
+    let shared = |value| with_options(value).unwrap().sharing;
     assert_eq!(shared(json!({"name": "x", "command": "a"})), Sharing::Shared);
     let own = json!({"name": "x", "command": "a", "sharing": "per_session"});
     assert_eq!(shared(own), Sharing::PerSession);
@@ -128,7 +138,7 @@ fn contradictions_are_refused() {
         ),
     ];
     for (value, expected) in cases {
-        assert_eq!(Draft::from_new(new(value)).unwrap_err().to_string(), expected);
+        assert_eq!(with_options(value).unwrap_err().to_string(), expected);
     }
 }
 
