@@ -24,7 +24,6 @@ use serde::{Deserialize, Serialize};
 use serde_json::json;
 use tokio::task::AbortHandle;
 use troupe_protocol::cluster::{Address, EntityKind};
-use troupe_protocol::time::Timestamp;
 use troupe_runtime::clock;
 
 use troupe_cluster::{ActorLocation, ClusterHandle};

@@ -21,7 +21,7 @@ use troupe_store::{Store, StoreError, TypedTree};
 use crate::admission::Admission;
 use crate::connectivity;
 use crate::context::{ClusterContext, Reach};
-use crate::dispatcher::{Answerer, EntityContext, EntityService, ObserveService, encode};
+use crate::dispatcher::{Answerer, EntityService, ObserveService};
 use crate::entrance::{self, EntranceParts, MembersOnly};
 use crate::handle::ClusterHandle;
 use crate::identity::{

@@ -11,10 +11,9 @@
 
 use std::cell::RefCell;
 use std::collections::BTreeSet;
-use std::sync::{Arc, Weak};
+use std::sync::Weak;
 use std::time::Duration;
 
-use bytes::Bytes;
 use futures::future::{BoxFuture, join_all};
 use troupe_protocol::cluster::{MemberState, NodeName};
 use troupe_protocol::error::Code;
@@ -24,7 +23,6 @@ use troupe_store::{RecordBatch, WriteError};
 
 use crate::context::{ClusterContext, RefreshView};
 use crate::handle::ClusterHandle;
-use crate::host::{EntityContext, decode, encode};
 use crate::link::ServiceError;
 use crate::log::LogHandle;
 use crate::rpc;

@@ -8,9 +8,7 @@ use std::panic::AssertUnwindSafe;
 use std::sync::Arc;
 use std::time::Duration;
 
-use bytes::Bytes;
 use futures::FutureExt;
-use futures::future::BoxFuture;
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 use tokio::sync::watch;
@@ -19,8 +17,7 @@ use tokio::time::Instant;
 use troupe_protocol::cluster::MemberState;
 use troupe_protocol::id::NodeId;
 
-use super::dispatcher::{EntityContext, decode, encode};
-use super::{ClusterHandle, ServiceError};
+use super::ClusterHandle;
 use crate::rpc::Rpc;
 use troupe_runtime::Deadline;
 

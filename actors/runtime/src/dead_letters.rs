@@ -7,7 +7,6 @@ use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 use parking_lot::Mutex;
 use troupe_protocol::id::ActorPath;
 use troupe_protocol::observe::{DeadLetter, DeadLetterReason, DeadLetters};
-use troupe_protocol::time::Timestamp;
 
 /// How many are kept.
 pub const KEPT_MAX: usize = 1_000;

@@ -12,7 +12,9 @@ use troupe_store::replicated::{Conflict, WRITE_WITHIN};
 use troupe_store::{TreeChange, WriteError};
 use troupe_tools::document::ToolDocument;
 
+use crate::draft::Draft;
 use crate::files::{Fault, Files};
+use crate::former::Renamed;
 use crate::risks::acceptance;
 use crate::{OTHER_TREES, Order, Plan, SetupError, Setups, digest, redaction};
 
@@ -21,6 +23,17 @@ const SOURCE_CHARS_MAX: usize = 100;
 const NOT_FETCHED: &str = "(not fetched)";
 /// The trees of access that change without an administrator.
 const BUSY_TREES: [&str; 3] = ["account_proofs", "login_codes", "sessions"];
+
+/// The files and the present setup, after the renames that the files ask for.
+struct PlanInput {
+    draft: Draft,
+    renamed: Renamed,
+    order: Order,
+    before: Setup,
+    wanted: Setup,
+    /// Of the files.
+    digest: String,
+}
 
 impl Setups {
     /// Checks a setup, and changes nothing. `describe` fetches and checks the OpenAPI document or gRPC descriptors of a server.
@@ -65,9 +78,23 @@ impl Setups {
                 true => redaction::restored(&wanted, &before).map_err(|faults| order.files.error(&faults))?,
                 false => wanted,
             };
-            Ok((draft, renamed, order, before, wanted, digest))
+            Ok::<_, SetupError>(PlanInput {
+                draft,
+                renamed,
+                order,
+                before,
+                wanted,
+                digest,
+            })
         });
-        let (draft, renamed, order, before, mut wanted, digest) = reading.await?;
+        let PlanInput {
+            draft,
+            renamed,
+            order,
+            before,
+            mut wanted,
+            digest,
+        } = reading.await?;
         // Files that were not reviewed must not cause a request.
         if request
             .digest
@@ -97,7 +124,7 @@ impl Setups {
             this.parts.store.guard_changes(&mut plan.batch)?;
             plan.report.digest =
                 digest + &digest::of_changes(&plan.before, &plan.after, &plan.report.changes);
-            Ok(plan)
+            Ok::<_, SetupError>(plan)
         });
         let mut plan = plan.await?;
         plan.has_new_descriptions = has_new_descriptions;

@@ -4,10 +4,9 @@ use std::collections::HashMap;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Weak};
 
-use bytes::Bytes;
 use futures::future::BoxFuture;
 use parking_lot::Mutex;
-use troupe_cluster::dispatcher::{Owned, decode, encode};
+use troupe_cluster::dispatcher::Owned;
 use troupe_cluster::{EntityContext, EntityHost, ServiceError};
 use troupe_protocol::cluster::{EntityKind, Epoch};
 

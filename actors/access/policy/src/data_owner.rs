@@ -85,16 +85,19 @@ impl DataOwner for KeptHandle {
 
     fn compact(&self) -> Step<'_, Remains> {
         let kept = self.clone();
-        Box::pin(blocking(move || {
-            let mut remains = Remains::default();
-            if let Some(time) = kept.expired_remain_for() {
-                let end = clock::now().plus(time);
-                remains.notes.push(format!(
-                    "the records of expired results remain until a compaction after {end}"
-                ));
-            }
-            remains
-        }))
+        Box::pin(async move {
+            Ok(blocking(move || {
+                let mut remains = Remains::default();
+                if let Some(time) = kept.expired_remain_for() {
+                    let end = clock::now().plus(time);
+                    remains.notes.push(format!(
+                        "the records of expired results remain until a compaction after {end}"
+                    ));
+                }
+                remains
+            })
+            .await?)
+        })
     }
 
     fn erase<'a>(&'a self, erasure: &'a Erasure, erased: &'a mut ErasedUser) -> Step<'a> {

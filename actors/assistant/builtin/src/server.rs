@@ -6,7 +6,6 @@ use std::fmt;
 use std::sync::Arc;
 
 use futures::future::BoxFuture;
-use jiff::Timestamp;
 use serde::Deserialize;
 use serde_json::{Value, json};
 use troupe_calls::translation::instructions::ServerInstructions;

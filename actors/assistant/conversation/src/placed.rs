@@ -4,7 +4,6 @@
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
-use bytes::Bytes;
 use futures::future::{BoxFuture, join_all};
 use serde::{Deserialize, Serialize};
 use troupe_cluster::EntityRequest;
@@ -22,7 +21,7 @@ use super::handle::ConversationsHandle;
 use super::messages::{ConversationMessage, MessageDetails};
 use super::shared::ConversationContext;
 use super::watch;
-use troupe_cluster::dispatcher::{Owned, decode, encode};
+use troupe_cluster::dispatcher::Owned;
 use troupe_cluster::pieces::{append, send_ahead};
 use troupe_cluster::retry_budget::RetryBudget;
 use troupe_cluster::{

@@ -9,7 +9,6 @@ use troupe_protocol::access::Principal;
 use troupe_protocol::conversation::ConversationSummary;
 use troupe_protocol::id::ConversationId;
 use troupe_protocol::server::ServerName;
-use troupe_protocol::time::Timestamp;
 use troupe_runtime::clock;
 use troupe_store::replicated::Versioned;
 use troupe_store::{StoreError, WriteError};

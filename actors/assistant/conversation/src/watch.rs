@@ -12,7 +12,7 @@ use troupe_protocol::conversation::{Conversation, ConversationEvent};
 use troupe_protocol::id::ConversationId;
 
 use super::handle::ConversationsHandle;
-use super::placed::{Answer, Answered, CONVERSATION_BYTES_MAX, ConversationRequest, Part, address_of};
+use super::placed::{Answer, CONVERSATION_BYTES_MAX, ConversationRequest, Part, address_of};
 use troupe_cluster::dispatcher::NobodyListens;
 use troupe_cluster::pieces::{append, send_ahead};
 use troupe_cluster::{ActorLocation, ClusterError, Parts, Streamed};

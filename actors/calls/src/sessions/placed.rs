@@ -4,14 +4,12 @@
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
-use bytes::Bytes;
 use futures::future::{BoxFuture, join_all};
 use tokio::time::{Instant, timeout};
 use troupe_cluster::EntityRequest;
 use troupe_cluster::dispatcher::Owned;
 use troupe_cluster::{ActorLocation, EntityContext, EntityHost, Nowhere, ServiceError};
 use troupe_protocol::cluster::{Address, EntityKind, Epoch};
-use troupe_protocol::error::Code;
 use troupe_protocol::id::NodeId;
 use troupe_runtime::{Deadline, Mailbox};
 

@@ -17,11 +17,9 @@
 mod state;
 
 use std::collections::BTreeSet;
-use std::sync::Arc;
 use std::time::Duration;
 
-use bytes::Bytes;
-use futures::future::{BoxFuture, join_all};
+use futures::future::join_all;
 use serde_json::json;
 use tokio::time::Instant;
 use troupe_protocol::cluster::MemberState;
@@ -31,8 +29,6 @@ use troupe_runtime::{Actor, ActorError, ChildSpec, Context, Deadline, Mailbox, N
 
 use crate::context::{ClusterContext, Cut};
 use crate::handle::ClusterHandle;
-use crate::host::{EntityContext, encode};
-use crate::link::ServiceError;
 use crate::rpc::Rpc;
 use state::{Patience, gives_way_to};
 

@@ -6,7 +6,6 @@
 
 mod by_kind;
 
-use std::borrow::Cow;
 use std::sync::Arc;
 
 use bytes::Bytes;

@@ -171,7 +171,7 @@ async fn a_newcomer_with_an_invitation_becomes_a_member_once() {
     let desk = Desk::default();
     let (address, _serving) = member(Arc::clone(&founder), desk.clone(), 2).await;
     let (join, hash) = founder
-        .invite(vec![dead, address], clock::now(), INVITATION_VALID_FOR)
+        .invite(vec![dead, address], clock::precise(), INVITATION_VALID_FOR)
         .unwrap();
     desk.0.lock().unwrap().push(hash);
     let join: JoinString = join.to_string().parse().unwrap();
@@ -203,7 +203,7 @@ async fn a_repeated_join_request_uses_the_same_key() {
     let doorman = Doorman::default();
     let (address, _serving) = member(Arc::clone(&founder), doorman.clone(), 3).await;
     let (join, _) = founder
-        .invite(vec![address], clock::now(), INVITATION_VALID_FOR)
+        .invite(vec![address], clock::precise(), INVITATION_VALID_FOR)
         .unwrap();
     for folder in [&newcomer_data, &newcomer_data, &other_data] {
         let refused = ClusterIdentity::enrol(folder.path(), &applicant(2), &join).await;
@@ -222,7 +222,7 @@ async fn an_unreachable_newcomer_gets_an_error_and_keeps_its_invitation() {
     let elsewhere: IpAddr = [192, 0, 2, 8].into();
     let (address, _serving) = member_reached_from(Arc::clone(&founder), desk.clone(), 3, elsewhere).await;
     let (join, hash) = founder
-        .invite(vec![address], clock::now(), INVITATION_VALID_FOR)
+        .invite(vec![address], clock::precise(), INVITATION_VALID_FOR)
         .unwrap();
     desk.0.lock().unwrap().push(hash);
     let mut newcomer = applicant(2);
@@ -246,7 +246,7 @@ async fn a_newcomer_gives_its_token_to_no_other_cluster() {
     let other = ClusterIdentity::create(other_data.path(), node(1)).unwrap();
     let (address, _serving) = member(other, Desk::default(), 1).await;
     let (join, _) = ours
-        .invite(vec![address], clock::now(), INVITATION_VALID_FOR)
+        .invite(vec![address], clock::precise(), INVITATION_VALID_FOR)
         .unwrap();
     let refused = ClusterIdentity::enrol(data.path(), &applicant(2), &join).await;
     assert!(matches!(refused, Err(EnrolError::Unreachable(reason)) if reason.contains("UnknownIssuer")));
@@ -267,7 +267,8 @@ async fn members_are_identified_by_their_certificate() {
 fn a_certificate_is_renewed_when_a_third_of_its_time_is_left() {
     let data = tempfile::tempdir().unwrap();
     let identity = ClusterIdentity::create(data.path(), node(1)).unwrap();
-    let day = |days: i64| jiff::Timestamp::from_second(clock::now().as_second() + days * 24 * 3600).unwrap();
+    let day =
+        |days: i64| jiff::Timestamp::from_second(clock::precise().as_second() + days * 24 * 3600).unwrap();
     let old = identity.server_configuration(Protocol::Link);
     assert!(!identity.renew_if_due(day(18)).unwrap());
     assert!(identity.renew_if_due(day(21)).unwrap());
@@ -281,7 +282,8 @@ fn a_certificate_is_renewed_when_a_third_of_its_time_is_left() {
 fn a_certificate_from_a_clock_that_was_ahead_is_replaced_when_the_clock_is_right() {
     let data = tempfile::tempdir().unwrap();
     let identity = ClusterIdentity::create(data.path(), node(1)).unwrap();
-    let day = |days: i64| jiff::Timestamp::from_second(clock::now().as_second() + days * 24 * 3600).unwrap();
+    let day =
+        |days: i64| jiff::Timestamp::from_second(clock::precise().as_second() + days * 24 * 3600).unwrap();
     assert!(identity.renew_if_due(day(40)).unwrap());
     assert!(identity.renew_if_due(day(0)).unwrap());
     assert!(!identity.renew_if_due(day(0)).unwrap(), "the new one is right");
@@ -294,7 +296,7 @@ fn invalid_join_strings_have_distinct_errors() {
     let (join, hash) = identity
         .invite(
             vec!["10.0.0.1:7501".to_owned(), "[::1]:7501".to_owned()],
-            clock::now(),
+            clock::precise(),
             INVITATION_VALID_FOR,
         )
         .unwrap();
@@ -314,14 +316,14 @@ fn invalid_join_strings_have_distinct_errors() {
     assert_eq!(error("hello, world!"), JoinStringError::Foreign);
     assert_eq!(error(""), JoinStringError::Foreign);
     assert_eq!(error(&text[..text.len() - 8]), JoinStringError::Damaged);
-    let later = jiff::Timestamp::from_second(clock::now().as_second() + 2 * 3600).unwrap();
+    let later = jiff::Timestamp::from_second(clock::precise().as_second() + 2 * 3600).unwrap();
     assert!(matches!(
         read.check_time(later),
         Err(JoinStringError::Expired { minutes: 59..=60 })
     ));
     assert!(
         identity
-            .invite(Vec::new(), clock::now(), INVITATION_VALID_FOR)
+            .invite(Vec::new(), clock::precise(), INVITATION_VALID_FOR)
             .is_err()
     );
 }

@@ -1,20 +1,15 @@
 //! A new leader asks the voters when its predecessors fell silent. [The rules](super) say why their answers suffice.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::Arc;
 use std::time::Duration;
 
-use bytes::Bytes;
 use futures::StreamExt;
-use futures::future::BoxFuture;
 use futures::stream::FuturesUnordered;
 use tokio::time::Instant;
 use troupe_protocol::id::NodeId;
 use troupe_runtime::Deadline;
 
 use crate::handle::ClusterHandle;
-use crate::host::{EntityContext, decode, encode};
-use crate::link::ServiceError;
 use crate::log::{LogHandle, Term};
 use crate::rpc::Rpc;
 

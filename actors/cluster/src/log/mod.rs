@@ -127,7 +127,7 @@ impl Actor for LogActor {
         Ok(())
     }
 
-    async fn handle(&mut self, Check(_tick): Check, ctx: &Context<Self>) -> Result<(), ActorError> {
+    async fn handle(&mut self, Check(_tick): Check, _: &Context<Self>) -> Result<(), ActorError> {
         if let Err(error) = self.log.check() {
             tracing::error!(%error, "the log has stopped");
             return Ok(()); // final: no further checks

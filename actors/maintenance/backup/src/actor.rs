@@ -124,7 +124,7 @@ fn wait_for_next(shelf: &Shelf, last: &Arc<ArcSwap<LastBackup>>, ctx: &Context<B
                     ..LastBackup::default()
                 }));
             }
-            Ok(shelf.due_in(now))
+            Ok::<_, BackupError>(shelf.due_in(now))
         });
         tokio::time::sleep(due_in.await.unwrap_or(AGAIN_AFTER)).await;
         BackupsMessage::Due

@@ -105,7 +105,7 @@ impl Backups {
             let mut backup = open(file, &keys)?;
             let kept = trees_that(&store, Restore::Keep);
             let examined = examine_with(&mut backup, |header, change| check(&store, &kept, header, change))?;
-            Ok((examined, backup, keys))
+            Ok::<_, BackupError>((examined, backup, keys))
         });
         let (examined, backup, keys) = examined.await?;
         self.refuse_old_nodes(&examined.header.origin)?;
@@ -198,7 +198,7 @@ impl Backups {
         let folder = self.store.folder().to_owned();
         let rewritten = try_blocking(move || {
             let written = source.write_image(files::nameless(&folder)?, &mut filter)?;
-            Ok((written, source, filter))
+            Ok::<_, BackupError>((written, source, filter))
         });
         let ((image, documents_without_files), source, filter) = rewritten.await?;
         Ok(RestoreAttempt {
@@ -278,7 +278,7 @@ impl Backups {
                 Some(vault) => vault.open(wrapped, &keys)?,
                 None => None,
             };
-            Ok((examined, key))
+            Ok::<_, BackupError>((examined, key))
         });
         let (examined, key) = opened.await?;
         if is_given && key.is_none() {

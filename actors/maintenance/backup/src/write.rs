@@ -10,6 +10,7 @@ use secrecy::SecretString;
 use troupe_cluster::log::{BackupHeader, ImageReader};
 use troupe_placement::SavedHomes;
 use troupe_runtime::Deadline;
+use troupe_runtime::blocking;
 use troupe_runtime::clock;
 use troupe_runtime::try_blocking;
 use troupe_secrets::vault::backup::BackupEncryption;
@@ -56,7 +57,7 @@ impl Backups {
                 of this node; other nodes may have newer data");
         }
         let folder = self.store.folder().to_owned();
-        let records = try_blocking(move || Ok(files::nameless(&folder)?)).await?;
+        let records = blocking(move || files::nameless(&folder)).await??;
         let copy = records.try_clone()?;
         let now = clock::now();
         let origin = self.log.backup(copy, self.authority.clone(), now).await?;
@@ -64,7 +65,7 @@ impl Backups {
         let (vault, passphrase) = (self.vault.clone(), options.passphrase);
         let encryption = try_blocking(move || {
             let encryption = passphrase.map(|passphrase| vault.backup_encryption(&passphrase));
-            Ok(encryption.transpose()?)
+            Ok::<_, BackupError>(encryption.transpose()?)
         });
         let encryption = encryption.await?;
         let vault_key = encryption.as_ref().map(|encryption| encryption.wrapped.clone());

@@ -3,13 +3,11 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use bytes::Bytes;
-use futures::future::{BoxFuture, join_all};
+use futures::future::join_all;
 use serde::{Deserialize, Serialize};
 use tokio::sync::Mutex;
 use troupe_cluster::Rpc;
-use troupe_cluster::dispatcher::{decode, encode};
-use troupe_cluster::{EntityContext, ServiceError};
+use troupe_cluster::ServiceError;
 use troupe_protocol::cluster::NodeCompaction;
 use troupe_protocol::error::Code;
 use troupe_protocol::id::NodeId;

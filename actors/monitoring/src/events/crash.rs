@@ -4,14 +4,9 @@
 
 use std::collections::BTreeSet;
 use std::path::PathBuf;
-use std::sync::Arc;
 use std::time::Duration;
 
-use bytes::Bytes;
-use futures::future::BoxFuture;
-use troupe_cluster::EntityContext;
 use troupe_cluster::Rpc;
-use troupe_cluster::dispatcher::encode;
 use troupe_protocol::cluster::Membership;
 use troupe_protocol::id::NodeId;
 use troupe_runtime::Deadline;

@@ -4,11 +4,9 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
-use bytes::Bytes;
-use futures::future::{BoxFuture, join_all};
+use futures::future::join_all;
 use troupe_cluster::Rpc;
-use troupe_cluster::dispatcher::{decode, encode};
-use troupe_cluster::{ClusterHandle, EntityContext, ServiceError};
+use troupe_cluster::{ClusterHandle, ServiceError};
 use troupe_connections::upstream::{UpstreamsHandle, WeakUpstreams};
 use troupe_policy::{CallEnd, CallOutcome, InterruptedCalls};
 use troupe_protocol::cluster::{Generation, Member, MemberState, Membership};

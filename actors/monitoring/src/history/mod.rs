@@ -36,17 +36,15 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
-use bytes::Bytes;
 use futures::future::BoxFuture;
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 use serde_json::value::RawValue;
 use troupe_cluster::Rpc;
-use troupe_cluster::dispatcher::{decode, encode};
 use troupe_cluster::shared_status::StatusRpc;
 use troupe_cluster::shared_status::{Page, Reader, SharedStatus, read_all};
-use troupe_cluster::{ClusterHandle, EntityContext, ServiceError};
+use troupe_cluster::{ClusterHandle, ServiceError};
 use troupe_identity::access::AccessHandle;
 use troupe_policy::call_records::CallRecordsHandle;
 use troupe_policy::data_owner::{self, DataOwner, Remains};
@@ -461,7 +459,7 @@ impl Actor for History {
         Ok(())
     }
 
-    async fn handle(&mut self, WriteDue(_tick): WriteDue, ctx: &Context<Self>) -> Result<(), ActorError> {
+    async fn handle(&mut self, WriteDue(_tick): WriteDue, _: &Context<Self>) -> Result<(), ActorError> {
         if let Err(error) = self.history.write().await
             && self.failure.replace(error.clone()).as_ref() != Some(&error)
         {

@@ -30,7 +30,6 @@ mod switch;
 mod upgrade;
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::io;
 use std::sync::Arc;
 use std::sync::atomic::AtomicUsize;
 

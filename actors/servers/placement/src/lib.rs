@@ -39,7 +39,7 @@ use troupe_connections::upstream::Homes;
 use troupe_policy::data_owner::{DataOwner, LocalErasure, Remains, Step, failed};
 use troupe_protocol::api::Warning;
 use troupe_protocol::server::{ServerEntry, ServerMove, ServerName, ServerPlacement};
-use troupe_runtime::try_blocking;
+use troupe_runtime::blocking;
 use troupe_runtime::{
     Actor, ActorError, ActorPath, ChildSpec, Context, Deadline, Mailbox, NoMessage, System,
 };
@@ -231,10 +231,13 @@ impl DataOwner for PlacementHandle {
 
     fn compact(&self) -> Step<'_, Remains> {
         let placement = self.clone();
-        Box::pin(try_blocking(move || Remains {
-            files: placement.outdated_copies().into_iter().collect(),
-            notes: Vec::new(),
-        }))
+        Box::pin(async move {
+            Ok(blocking(move || Remains {
+                files: placement.outdated_copies().into_iter().collect(),
+                notes: Vec::new(),
+            })
+            .await?)
+        })
     }
 
     fn erase_local<'a>(&'a self, local: &'a LocalErasure) -> Step<'a, bool> {

@@ -2,7 +2,7 @@
 //! Which node runs it is decided by `troupe_placement`.
 
 use troupe_protocol::cluster::{ClusterFormat, LABEL_BYTES_MAX};
-use troupe_protocol::server::{McpGeneration, NewServer, Operation, ServerPatch, Transport};
+use troupe_protocol::server::{McpGeneration, Operation, ServerPatch, Transport};
 use troupe_protocol::text::shortened;
 
 use super::error::RegistryError;

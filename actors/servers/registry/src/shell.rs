@@ -14,14 +14,12 @@ use troupe_protocol::server::{
     ClearText, ImportReport, ImportSource, NewServer, Operation, ServerEntry, ServerName, ServerPatch,
     Transport,
 };
-use troupe_protocol::time::Timestamp;
 use troupe_runtime::blocking;
 use troupe_runtime::clock;
 use troupe_runtime::{Actor, ActorError, ActorPath, ChildSpec, Context, Mailbox, System};
 use troupe_store::replicated::nudge;
 use troupe_store::{RecordBatch, Store, StoreError, WriteError};
 
-use crate::answer_within;
 use crate::belongings::Belongings;
 use crate::data_path::DataPaths;
 use crate::draft::{self, Draft, DraftTransport, seal};
@@ -31,13 +29,12 @@ use crate::messages::{
     CurrentFormat, MAILBOX_MESSAGES_MAX, RegistryContext, RegistryEvent, RegistryHandle, RegistryMessage,
 };
 use crate::options;
-use crate::placement::PlacementSettings;
 use crate::record::ServerRecord;
 use crate::secrets::SecretSealer;
 use crate::state::{Change, Registration, RegistryState};
 use crate::storage::{News, Part, RegistryStorage};
 use crate::view::RegistryView;
-use crate::{Installation, install, package_locks, process};
+use crate::{Installation, install, package_locks};
 
 /// Attempts at a change that conflicts with changes of other nodes.
 const DECISIONS_MAX: u32 = 8;

@@ -17,16 +17,13 @@ use troupe_protocol::server::{
 };
 use troupe_protocol::time::Timestamp;
 
-use crate::draft::check::{
-    check_accounts, checked_ca_certificate, checked_call_timeout, checked_calls_max, checked_labels,
-    checked_start_timeout, checked_tool_times, replace_transport,
-};
+use crate::draft::check::{check_accounts, replace_transport};
 use crate::draft::{LOCAL_NAMESPACE, seal};
 use crate::error::RegistryError;
 use crate::options;
-use crate::placement::{self, PlacementSettings};
+use crate::placement::{self};
 use crate::record::{Assembly, DeletedServer, PublishedVersion, ServerRecord, version};
-use crate::{answer_within, package_locks, passed_headers, process};
+use crate::{package_locks, passed_headers};
 
 /// Removed servers that are remembered for clients that follow the registry.
 pub(crate) const DELETED_MAX: usize = 1_000;

@@ -3,12 +3,9 @@
 //! A copy has two topics, because a node of release 0.4 keeps the files of documents and of results apart.
 
 use std::fs::File;
-use std::sync::Arc;
 
 use bytes::Bytes;
-use futures::future::BoxFuture;
 use troupe_cluster::Rpc;
-use troupe_cluster::dispatcher::{decode, encode};
 use troupe_cluster::{ClusterError, EntityContext, ServiceError};
 use troupe_protocol::id::NodeId;
 use troupe_runtime::Deadline;

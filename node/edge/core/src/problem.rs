@@ -5,7 +5,6 @@ use axum::{
     response::{IntoResponse, Response},
 };
 use http::{HeaderMap, HeaderValue, StatusCode, header};
-use tokio::task::JoinError;
 use troupe_protocol::access::Principal;
 use troupe_protocol::error::{Code, Coded, Problem};
 use troupe_protocol::id::CorrelationId;
@@ -20,12 +19,6 @@ pub struct ApiError {
     headers: HeaderMap,
     /// Whose credential is refused; for the audit log.
     holder: Option<Box<Principal>>,
-}
-
-impl From<JoinError> for ApiError {
-    fn from(error: JoinError) -> Self {
-        Self::new(Code::Internal, error.to_string())
-    }
 }
 
 pub type ApiResult<T> = Result<T, ApiError>;

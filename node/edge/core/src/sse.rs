@@ -6,7 +6,6 @@ use axum::body::Body;
 use axum::response::Response;
 use http::HeaderValue;
 use http::header::{CACHE_CONTROL, CONTENT_TYPE};
-use tokio::time::{Instant, Interval, MissedTickBehavior, interval_at};
 use troupe_runtime::Ticker;
 
 use crate::headers::UNBUFFERED;

@@ -5,6 +5,7 @@ use troupe_protocol::access::{AuditEvent, AuditPerson, KeyId, LinkedAccount, Use
 use troupe_protocol::error::Coded;
 use troupe_protocol::time::Timestamp;
 use troupe_runtime::Deadline;
+use troupe_runtime::blocking;
 use troupe_runtime::try_blocking;
 use troupe_store::replicated::WRITE_WITHIN;
 use troupe_store::{RecordBatch, StoreError, WriteError};
@@ -95,7 +96,7 @@ impl AuditHandle {
         let chain = self.chain().clone();
         let erasure = erasure.clone();
         let store = chain.store.clone();
-        let (batches, entries) = try_blocking(move || Ok(chain.erasing(&erasure)?)).await?;
+        let (batches, entries) = blocking(move || chain.erasing(&erasure)).await??;
         for batch in batches {
             let written = store.write_whole(batch).await;
             written.map_err(|error: WriteError| AuditError::Write {
@@ -119,7 +120,7 @@ impl AuditHandle {
                 let (_, event) = record?;
                 changed.extend(Some(erased_event(&event, &erasure)).filter(|erased| *erased != event));
             }
-            Ok(changed)
+            Ok::<_, AuditError>(changed)
         });
         for events in changed.await?.chunks(EVENTS_AT_ONCE) {
             self.tree.batch(super::puts(events)).await?;

@@ -6,13 +6,11 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, SystemTime};
 
-use bytes::Bytes;
-use futures::future::{BoxFuture, join_all};
+use futures::future::join_all;
 use parking_lot::Mutex;
 use tokio::sync::OwnedMutexGuard;
 use troupe_cluster::Rpc;
-use troupe_cluster::dispatcher::{decode, encode};
-use troupe_cluster::{ClusterError, ClusterHandle, EntityContext, ServiceError};
+use troupe_cluster::{ClusterError, ClusterHandle, ServiceError};
 use troupe_protocol::call_record::{CallRecordId, CallRecordPage, CallRecordQuery};
 use troupe_protocol::cluster::Generation;
 use troupe_protocol::error::Code;

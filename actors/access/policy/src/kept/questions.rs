@@ -4,14 +4,10 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use bytes::Bytes;
-use futures::future::BoxFuture;
 use serde::{Deserialize, Serialize};
 use serde_json::value::RawValue;
 use tokio::sync::oneshot;
 use troupe_cluster::Rpc;
-use troupe_cluster::dispatcher::{decode, encode};
-use troupe_cluster::{EntityContext, ServiceError};
 use troupe_protocol::cluster::ClusterFormat;
 use troupe_protocol::jsonrpc::RawReply;
 use troupe_protocol::long_call::LongCallId;

@@ -8,7 +8,6 @@ use troupe_protocol::access::{
     Via,
 };
 use troupe_protocol::server::name::BUILTIN_SERVER;
-use troupe_protocol::time::Timestamp;
 use troupe_runtime::FastMap;
 use troupe_runtime::clock;
 
@@ -428,7 +427,6 @@ impl Policy {
             let Some(key) = keys.get(&id) else {
                 return Some(Reason::KeyRevoked);
             };
-            let now = || clock::now();
             if key.expires_at.is_some_and(|end| end <= clock::now()) {
                 return Some(Reason::KeyExpired);
             }

@@ -4,15 +4,12 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use bytes::Bytes;
 use futures::StreamExt;
-use futures::future::BoxFuture;
 use futures::stream::FuturesUnordered;
 use serde::{Deserialize, Serialize};
 use serde_json::value::RawValue;
+use troupe_cluster::ClusterHandle;
 use troupe_cluster::Rpc;
-use troupe_cluster::dispatcher::{decode, encode};
-use troupe_cluster::{ClusterHandle, EntityContext, ServiceError};
 use troupe_protocol::id::NodeId;
 use troupe_protocol::mcp::Profile;
 use troupe_protocol::server::ServerName;

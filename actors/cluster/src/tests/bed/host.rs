@@ -14,7 +14,7 @@ use troupe_protocol::id::NodeId;
 
 use super::KEYS;
 use crate::EntityRequest;
-use crate::dispatcher::{Owned, encode};
+use crate::dispatcher::Owned;
 use crate::identity::{Applicant, EnrolDesk, EnrolGrant, KeyFingerprint, Refusal, TokenHash};
 use crate::link::{LinkContext, LinkService};
 use crate::{EntityContext, EntityHost, ServiceError};

@@ -3,7 +3,6 @@
 
 use std::sync::Arc;
 
-use bytes::Bytes;
 use futures::future::BoxFuture;
 use serde::{Deserialize, Serialize};
 use troupe_cluster::EntityRequest;
@@ -19,7 +18,7 @@ use troupe_protocol::wire::AsJson;
 use super::board::Board;
 use super::keeper::RunningProbers;
 use super::messages::{HealthError, KeeperMessage, ProberMessage};
-use troupe_cluster::dispatcher::{Owned, decode, encode};
+use troupe_cluster::dispatcher::Owned;
 use troupe_cluster::shared_status::{Page, Reader};
 use troupe_cluster::{ActorLocation, ClusterHandle, EntityContext, EntityHost, ServiceError};
 use troupe_runtime::{AskError, Deadline, Mailbox};

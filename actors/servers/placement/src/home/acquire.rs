@@ -11,6 +11,7 @@ use troupe_protocol::error::{Code, Coded};
 use troupe_protocol::id::NodeId;
 use troupe_protocol::server::ServerName;
 use troupe_runtime::Deadline;
+use troupe_runtime::blocking;
 use troupe_runtime::clock;
 use troupe_runtime::try_blocking;
 use troupe_store::BlobId;
@@ -22,7 +23,6 @@ use crate::error::PlacementError;
 use crate::needs::{HomesInUse, Needs};
 use crate::record::{FilesRecord, HomeCopy};
 use crate::shared::Shared;
-use crate::wire::Question;
 
 /// How long a start waits for a placement, or for a node that has its files: longer than a failure takes to be noticed.
 const PATIENCE: Duration = Duration::from_secs(10);
@@ -356,7 +356,7 @@ impl Shared {
         superseded: Vec<BlobId>,
     ) -> Result<(), PlacementError> {
         let folders = self.folders(name)?;
-        if let Some(place) = try_blocking(move || Ok(folders.discard_homes(&superseded)?)).await? {
+        if let Some(place) = blocking(move || folders.discard_homes(&superseded)).await?? {
             let node = self.cluster.name_of(self.own);
             let text = format!(
                 "{name} had other files on {node} than those that it uses now. They were set aside in {place}."

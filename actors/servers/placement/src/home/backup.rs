@@ -22,7 +22,6 @@ use crate::error::PlacementError;
 use crate::needs::Needs;
 use crate::record::{CopyLayout, FilesRecord, HomeCopy, key_of};
 use crate::shared::Shared;
-use crate::wire::Question;
 
 const LOOK_EVERY: Duration = Duration::from_millis(50);
 

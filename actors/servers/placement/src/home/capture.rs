@@ -156,7 +156,7 @@ impl HomeReader<'_> {
         let (capture, batch, cache) = try_blocking(move || {
             let mut batch = reading.blobs.batch();
             let capture = reading.read(&mut cache, &mut batch);
-            Ok((capture, batch, cache))
+            Ok::<_, PlacementError>((capture, batch, cache))
         })
         .await?;
         *self.cache = cache;

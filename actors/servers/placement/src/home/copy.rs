@@ -10,6 +10,7 @@ use troupe_protocol::id::NodeId;
 use troupe_protocol::server::ServerName;
 use troupe_protocol::text::shortened;
 use troupe_protocol::time::Timestamp;
+use troupe_runtime::blocking;
 use troupe_runtime::clock;
 use troupe_runtime::try_blocking;
 
@@ -22,7 +23,6 @@ use crate::error::PlacementError;
 use crate::needs::Needs;
 use crate::record::{CopyLayout, FilesRecord, HomeCopy, Trouble};
 use crate::shared::Shared;
-use crate::wire::Question;
 
 /// The shortest time between two copies of a home.
 const COPY_EVERY: Duration = Duration::from_secs(2);
@@ -235,7 +235,7 @@ impl Shared {
             return Ok(0);
         };
         let blobs = self.blobs.clone();
-        let earlier = try_blocking(move || Ok(read_list(&blobs, &list).unwrap_or_default())).await?;
+        let earlier = blocking(move || read_list(&blobs, &list).unwrap_or_default()).await?;
         let earlier: HashSet<_> = earlier.into_iter().collect();
         let changed = capture.chunks.iter().filter(|id| !earlier.contains(id));
         Ok((changed.count() * CHUNK_BYTES_AVERAGE) as u64)

@@ -129,7 +129,7 @@ impl Shared {
         // Last, because homes move there.
         let set_aside = move || {
             let folders = [entries(&root.join(SET_ASIDE))?, entries(&root.join(SNAPSHOTS))?].concat();
-            Ok(folders.iter().try_for_each(|homes| unwanted.remove_from(homes))?)
+            Ok::<_, PlacementError>(folders.iter().try_for_each(|homes| unwanted.remove_from(homes))?)
         };
         try_blocking(set_aside).await?;
         Ok(is_done)

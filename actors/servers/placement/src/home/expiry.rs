@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use troupe_runtime::Deadline;
 use troupe_runtime::Ticker;
-use troupe_runtime::try_blocking;
+use troupe_runtime::blocking;
 use troupe_store::files::remove_foreign_folder;
 use troupe_store::replicated::WRITE_WITHIN;
 
@@ -43,7 +43,7 @@ pub(crate) async fn delete_expired(shared: &Shared) -> Result<(), PlacementError
         // This node may have missed a restore.
         registry.linearized_view(Deadline::within(WRITE_WITHIN)).await?;
         if !registry.keeps_folder(name) {
-            try_blocking(move || Ok(remove_foreign_folder(&folder)?)).await?;
+            blocking(move || remove_foreign_folder(&folder)).await??;
             shared.blobs.sweep_soon();
         }
     }
@@ -51,7 +51,7 @@ pub(crate) async fn delete_expired(shared: &Shared) -> Result<(), PlacementError
         registry.set_aside().delete_expired().await?;
     }
     if let Some(all) = shared.upstreams.folder_named(snapshot::SNAPSHOTS) {
-        try_blocking(move || Ok(snapshot::delete_expired(&all)?)).await?;
+        blocking(move || snapshot::delete_expired(&all)).await??;
     }
     Ok(())
 }

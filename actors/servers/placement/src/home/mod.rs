@@ -25,9 +25,5 @@ mod snapshot;
 mod transfer;
 mod whole_archives;
 
-use std::io;
-
 pub use backup::{SavedHome, SavedHomes};
 pub use snapshot::HomeSnapshots;
-
-use crate::error::PlacementError;

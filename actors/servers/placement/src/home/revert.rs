@@ -14,7 +14,6 @@ use crate::copies::index::{ArchiveReader, HomeVersion, HomeVersions};
 use crate::error::PlacementError;
 use crate::record::{CopyLayout, HomeCopy, Revertible};
 use crate::shared::Shared;
-use crate::wire::Question;
 
 const REVERTIBLE_FOR: Duration = Duration::from_hours(7 * 24);
 
@@ -106,7 +105,7 @@ impl Shared {
         let unpacked = try_blocking(move || {
             blobs.check_space(versions.iter().map(|version| version.bytes).sum())?;
             archive::unpack(ArchiveReader::of(&blobs, &versions)?, unpacked.path())?;
-            Ok(unpacked)
+            Ok::<_, PlacementError>(unpacked)
         })
         .await?;
         let processes = self.upstreams.processes(name);

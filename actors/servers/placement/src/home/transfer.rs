@@ -86,7 +86,7 @@ impl Shared {
             for list in &lists {
                 chunks.extend(read_list(&blobs, list)?);
             }
-            Ok(Vec::from_iter(chunks))
+            Ok::<_, PlacementError>(Vec::from_iter(chunks))
         });
         let chunks = reading.await?;
         pins.merge(self.blobs.fetch_all(&chunks, &nodes).await?);

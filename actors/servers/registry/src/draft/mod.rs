@@ -14,15 +14,11 @@ use std::sync::Arc;
 use troupe_adapters::openapi::{DOCUMENT_BYTES_MAX, Documents, missing_credential_note};
 use troupe_protocol::access::SecretTemplate;
 use troupe_protocol::server::{
-    Accounts, ClearText, GrpcDescriptors, GrpcSource, NewServer, OpenApiDocument, OpenApiSource, ServerJson,
-    ServerName, Sharing, Transport, TransportKind,
+    ClearText, GrpcDescriptors, GrpcSource, NewServer, OpenApiDocument, OpenApiSource, ServerJson,
+    ServerName, Transport, TransportKind,
 };
 
 use crate::error::RegistryError;
-use check::{
-    checked_ca_certificate, checked_call_timeout, checked_calls_max, checked_labels, checked_start_timeout,
-    checked_tool_times,
-};
 use derive::SuppliedValues;
 use missing::{MissingValue, name_values, named};
 

@@ -8,7 +8,7 @@ use troupe_protocol::{
     error::Code,
     record::{ExportedRecord, UnreadableRecord},
 };
-use troupe_runtime::try_blocking;
+use troupe_runtime::blocking;
 use utoipa_axum::{router::OpenApiRouter, routes};
 
 use crate::state::ApiState;
@@ -30,7 +30,9 @@ async fn list_records(
     ApiQuery(query): ApiQuery<PageQuery>,
 ) -> ApiResult<Json<Page<UnreadableRecord>>> {
     let store = state.store.clone();
-    let mut records = try_blocking(move || Ok(store.unreadable_records()?)).await?;
+    let mut records = blocking(move || store.unreadable_records().map_err(ApiError::from))
+        .await
+        .map_err(|error| ApiError::new(Code::Internal, error.to_string()))??;
     if let Some(search) = &query.search {
         records
             .retain(|record| record.tree.contains(search.as_str()) || record.key.contains(search.as_str()));
@@ -57,7 +59,9 @@ async fn export_record(
     ApiPath((tree, key)): ApiPath<(String, String)>,
 ) -> ApiResult<Json<ExportedRecord>> {
     let (store, subject) = (state.store.clone(), format!("{tree}/{key}"));
-    let exported = try_blocking(move || Ok(store.export_unreadable(&tree, &key)?)).await;
+    let exported = blocking(move || store.export_unreadable(&tree, &key).map_err(ApiError::from))
+        .await
+        .map_err(|error| ApiError::new(Code::Internal, error.to_string()))?;
     let outcome = exported.as_ref().map_err(|error| error.problem());
     state.audit(&caller, "record.export", &subject, &outcome);
     exported.map(Json)

@@ -6,7 +6,6 @@ use std::{
     time::Duration,
 };
 
-use jiff::Timestamp;
 use secrecy::{ExposeSecret, SecretString};
 use troupe_config::{ConfigError, TlsConfig, read_secret_file};
 use troupe_runtime::Tick;
@@ -143,7 +142,7 @@ impl Actor for Reload {
         Ok(())
     }
 
-    async fn handle(&mut self, message: ReloadMessage, ctx: &Context<Self>) -> Result<(), ActorError> {
+    async fn handle(&mut self, message: ReloadMessage, _: &Context<Self>) -> Result<(), ActorError> {
         match message {
             ReloadMessage::Read(_tick) => {
                 let files = self.files.clone();

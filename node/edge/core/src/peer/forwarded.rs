@@ -14,8 +14,7 @@ use axum::{
 use http::Method;
 use http_body::{Frame, SizeHint};
 use tokio::sync::watch;
-use troupe_cluster::dispatcher::encode;
-use troupe_cluster::{ClusterHandle, EntityContext};
+use troupe_cluster::ClusterHandle;
 
 /// The number of forwarded requests in progress. Only POST requests count: a GET can be repeated, and may be an endless stream.
 #[derive(Debug, Clone, Default)]

@@ -2,17 +2,12 @@
 //! entries would not reach another node.
 
 use std::{
-    sync::{
-        Arc,
-        atomic::{AtomicBool, Ordering},
-    },
+    sync::atomic::{AtomicBool, Ordering},
     time::Duration,
 };
 
-use futures::future::BoxFuture;
 use troupe_cluster::Rpc;
-use troupe_cluster::dispatcher::encode;
-use troupe_cluster::{EntityContext, ServiceError};
+use troupe_cluster::ServiceError;
 use troupe_protocol::{cluster::MemberState, id::NodeId};
 use troupe_runtime::Deadline;
 

@@ -5,7 +5,7 @@ use std::{future::pending, time::Duration};
 use axum::extract::ws::{CloseFrame, Message, Utf8Bytes, WebSocket, close_code};
 use futures::{StreamExt, future::BoxFuture, stream::FuturesOrdered};
 use serde::Deserialize;
-use tokio::time::{Instant, MissedTickBehavior, interval};
+use tokio::time::Instant;
 use troupe_edge::Caller;
 use troupe_edge::body::BodyPermit;
 use troupe_edge::state::LiveClient;

@@ -10,7 +10,6 @@ use secrecy::{ExposeSecret, SecretString};
 use serde::Deserialize;
 use troupe_outbound::http_client;
 use troupe_outbound::http_client::{body_of, in_words};
-use troupe_protocol::address::is_on_this_machine;
 use troupe_protocol::retry::{Backoff, retry_after};
 use troupe_runtime::Deadline;
 use zeroize::Zeroizing;

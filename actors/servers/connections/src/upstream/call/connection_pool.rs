@@ -186,16 +186,16 @@ impl UpstreamConnectionPool {
             return Ok(own);
         }
         let mut is_late = false;
-        if !own.has_rejected_clients() {
+        if !own.handshake.has_rejected_clients() {
             // Some servers do not answer an unknown handshake. That must leave time for the request.
             let ready = own.ready(Deadline::within(deadline.remaining() / 2)).await;
             // A late process may cost the clients their capabilities, but not their generation.
             is_late = ready.is_err()
-                && own.is_process()
+                && own.config.is_process()
                 && matches!(own.state(), ConnectionState::Connecting)
                 && !self.is_modern(name);
         }
-        if is_late || own.has_rejected_clients() {
+        if is_late || own.handshake.has_rejected_clients() {
             let common = ConnectionKey::of_identity(connection_key.identity.clone());
             return self.own_server_for(name, &common, deadline).await;
         }

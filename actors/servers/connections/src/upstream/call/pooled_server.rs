@@ -10,47 +10,38 @@
 //! - procedures: `busy`, `idle_stop`, `newer_era`
 
 use std::collections::HashSet;
-use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
-use std::sync::{Arc, OnceLock};
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use arc_swap::ArcSwapOption;
 use parking_lot::Mutex;
 use tokio::sync::watch;
 use tokio::time::Instant;
-use troupe_protocol::cluster::Address;
 use troupe_protocol::mcp::{Descriptor, ListKind};
-use troupe_protocol::mcp::{Era, LogLevel};
 use troupe_protocol::server::{Audience, ServerName, Transport};
-use troupe_protocol::time::Timestamp;
 use troupe_protocol::upstream::{StartProgress, UpstreamInfo, UpstreamState};
 use troupe_runtime::clock;
 
-use troupe_cluster::shared_status::SharedStatus;
-use troupe_cluster::{ActorLocation, ClusterHandle};
 use troupe_runtime::{Deadline, Mailbox, OpaqueArc, System};
 
 use super::calls::{CallTable, CallerId};
 use super::circuit::Circuit;
 use super::connection_key::ConnectionKey;
 use super::connection_pool::UpstreamConnectionPool;
-use super::disk_writes::DiskWrites;
 use super::lists;
 use super::lists::{AnnouncedListChanges, Lists};
 use super::processes::ServerProcesses;
 use super::retry::RetryBudget;
-use super::running_calls::RunningCalls;
 use crate::upstream::credentials::account::AccountKey;
 use crate::upstream::lifecycle::startup::{StartTimeout, Startup};
 use crate::upstream::messages::UpstreamMessage;
-use crate::upstream::placed::{self, Leaving, UpstreamNews};
+use crate::upstream::placed::{self, UpstreamNews};
 use crate::upstream::session::SessionUse;
 use crate::upstream::session::{is_of_all_callers, is_of_person};
-use crate::upstream::to_client::watch::Subscriptions;
 use crate::upstream::transport::connection::Connection;
 use crate::upstream::transport::dormant::is_recorded;
 use crate::upstream::transport::endpoint::UpstreamSettings;
-use troupe_outbound::{ConnectOptions, UpstreamError};
+use troupe_outbound::UpstreamError;
 use troupe_policy::CallGate;
 use troupe_processes::single_process::SingleProcess;
 use troupe_server_log::LogRing;

@@ -121,7 +121,8 @@ impl Starter {
             .iter()
             .filter(|pooled_server| !pooled_server.idle_for().is_zero());
         let open_sessions = self.connection_pool.open_sessions();
-        let longest_idle = idle.max_by_key(|idle| (!idle.is_used_by(&open_sessions), idle.idle_for()));
+        let longest_idle =
+            idle.max_by_key(|idle| (!idle.activity.is_used_by(&open_sessions), idle.idle_for()));
         let Some(longest_idle) = longest_idle else {
             let server = name.clone();
             return Err(if is_shared {
@@ -139,7 +140,7 @@ impl Starter {
                 }
             });
         };
-        if !is_shared && longest_idle.is_used_by(&open_sessions) {
+        if !is_shared && longest_idle.activity.is_used_by(&open_sessions) {
             tracing::warn!(
                 server = %name,
                 "the idle connection of an open MCP session was closed to make room; raise \

@@ -6,14 +6,13 @@ use std::ops::ControlFlow;
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
-use bytes::Bytes;
 use futures::future::{BoxFuture, join_all};
 use parking_lot::Mutex;
 use serde::Serialize;
 use serde_json::value::RawValue;
 use tokio::sync::mpsc;
 use tokio::time::Instant;
-use troupe_cluster::dispatcher::{Owned, decode, encode};
+use troupe_cluster::dispatcher::Owned;
 use troupe_cluster::pieces::send_ahead;
 use troupe_cluster::{ActorLocation, EntityContext, EntityHost, Parts, ServiceError};
 use troupe_outbound::UpstreamError;

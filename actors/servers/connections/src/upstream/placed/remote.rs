@@ -18,7 +18,7 @@ use troupe_protocol::server::ServerName;
 use troupe_protocol::upstream::UpstreamInfo;
 use troupe_protocol::wire::AsJson;
 
-use super::question::{self, Answer, Answered, Listed, Part, Question, Text};
+use super::question::{self, Answer, Listed, Part, Question, Text};
 use super::replicas::Replicas;
 use super::{address_of, route};
 use crate::upstream::call::calls::{CallTable, NewCall};

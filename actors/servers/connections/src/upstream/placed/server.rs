@@ -25,6 +25,7 @@ use super::replicas::Chosen;
 use super::{route, why_away};
 use crate::upstream::call::connection_key::{ConnectionKey, Identity};
 use crate::upstream::call::connection_pool::UpstreamConnectionPool;
+use crate::upstream::call::pooled_server::newer_era;
 use crate::upstream::call::pooled_server::{PooledServer, traced};
 use crate::upstream::long::{Order, RunnerEnd};
 use crate::upstream::messages::CallOptions;
@@ -123,13 +124,10 @@ impl PlacedServer {
     pub async fn in_newer_era(&self, deadline: Deadline) -> Option<Self> {
         let pool = &self.connection_pool;
         let info = match self.place() {
-            ServerLocation::Here => self
-                .pooled_server(deadline)
-                .await
-                .ok()?
-                .use_newer_era(deadline)
-                .await
-                .ok()?,
+            ServerLocation::Here => {
+                let pooled_server = self.pooled_server(deadline).await.ok()?;
+                newer_era::use_newer_era(&pooled_server, deadline).await.ok()?
+            }
             ServerLocation::At(_) if pool.cluster.membership().format() >= ClusterFormat::V5 => {
                 pool.remote(&self.name).use_newer_era(deadline).await.ok()?
             }

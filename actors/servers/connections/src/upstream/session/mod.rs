@@ -16,6 +16,7 @@ mod route;
 mod store;
 mod usage;
 
+pub(super) use route::{is_of_all_callers, is_of_person};
 pub use store::StoredSessions;
 pub(super) use store::{ResumableSession, remove_unused};
 pub(super) use usage::{SessionEnd, SessionUse};

@@ -16,12 +16,12 @@ use crate::upstream::call::lists::FOR_LISTS;
 use crate::upstream::placed::{self, PlacedServer};
 
 /// Whether a connection is that of a person or program. A session in which only lists are read keeps no state.
-pub(super) fn is_of_person(key: &ConnectionKey) -> bool {
+pub(in crate::upstream) fn is_of_person(key: &ConnectionKey) -> bool {
     matches!(&key.identity, Identity::Principal(identity) if identity != FOR_LISTS)
 }
 
 /// Whether a connection is for everybody, but is not the one that Troupe itself uses on each node.
-pub(super) fn is_of_all_callers(key: &ConnectionKey) -> bool {
+pub(in crate::upstream) fn is_of_all_callers(key: &ConnectionKey) -> bool {
     key.identity.is_shared() && !key.is_shared()
 }
 

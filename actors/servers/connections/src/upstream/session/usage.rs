@@ -19,11 +19,10 @@ use troupe_protocol::upstream::UpstreamInfo;
 use troupe_runtime::boxed;
 
 use super::last_use::LastUse;
-use super::route::{is_of_all_callers, is_of_person};
+use super::route::is_of_all_callers;
 use super::store::{ResumableSession, StoredSessions};
 use crate::upstream::call::calls::CallerId;
 use crate::upstream::call::connection_key::ConnectionKey;
-use crate::upstream::call::pooled_server::PooledServer;
 use crate::upstream::messages::CallOptions;
 use crate::upstream::params::Envelope;
 use crate::upstream::transport::connection::Connection;

@@ -167,7 +167,7 @@ impl UpstreamsHandle {
     /// Reports writes to disks during the calls that were not checked before their answer.
     pub async fn check_writes(&self, name: &ServerName) {
         for connection in self.connection_pool.connections_to(name) {
-            connection.check_writes().await;
+            connection.files.check_writes().await;
         }
     }
 }

@@ -3,12 +3,9 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use bytes::Bytes;
-use futures::future::{BoxFuture, join_all};
+use futures::future::join_all;
 use serde::{Deserialize, Serialize};
 use troupe_cluster::Rpc;
-use troupe_cluster::dispatcher::{decode, encode};
-use troupe_cluster::{EntityContext, ServiceError};
 use troupe_protocol::cluster::ClusterFormat;
 use troupe_protocol::mcp::{Descriptor, ListKind, Profile};
 use troupe_protocol::server::{Audience, ServerName};

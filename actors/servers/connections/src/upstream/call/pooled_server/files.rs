@@ -3,7 +3,6 @@
 
 use parking_lot::Mutex;
 use std::sync::Arc;
-use std::sync::atomic::Ordering;
 use std::time::Duration;
 use tokio::time::Instant;
 use troupe_cluster::ClusterHandle;
@@ -16,7 +15,6 @@ use crate::upstream::call::disk_writes::DiskWrites;
 use crate::upstream::call::processes::ServerProcesses;
 use crate::upstream::call::running_calls::RunningCall;
 use crate::upstream::call::running_calls::RunningCalls;
-use crate::upstream::transport::connection::Connection;
 
 /// How long after a change a process keeps running. Callers wait as long when its server moves or restarts.
 const SAVES_WITHIN: Duration = Duration::from_secs(2);

@@ -3,10 +3,9 @@
 
 use std::path::PathBuf;
 use std::sync::Arc;
-use std::sync::atomic::Ordering;
 use std::time::Duration;
 
-use sha2::{Digest, Sha256};
+use sha2::Digest;
 use troupe_outbound::UpstreamError;
 use troupe_protocol::mcp::{Era, method};
 use troupe_runtime::Deadline;
@@ -15,7 +14,7 @@ use super::PooledServer;
 use crate::upstream::call::lists::{GivenList, ListKey};
 use crate::upstream::transport::connection::{Connection, Link};
 use crate::upstream::transport::connection_context::{ConnectionContext, OnNotice};
-use crate::upstream::transport::dormant::{Recording, is_recorded};
+use crate::upstream::transport::dormant::Recording;
 use troupe_protocol::mcp::frame::Dialect;
 
 /// The time for which a process runs without any call, and after which a busy one is looked at again.

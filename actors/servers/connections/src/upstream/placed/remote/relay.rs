@@ -11,7 +11,7 @@ use troupe_protocol::id::NodeId;
 use troupe_protocol::jsonrpc::{RawMessage, edit};
 use troupe_protocol::mcp::{meta, method};
 
-use super::super::question::{ANSWERS, Answered, Question, Text};
+use super::super::question::{ANSWERS, Question, Text};
 use super::{Remote, RemoteCallError};
 use crate::upstream::call::calls::{CallTable, CallerId};
 use troupe_cluster::ClusterError;
