@@ -33,6 +33,8 @@ pub const PAGE_ITEMS_MAX: u32 = 500;
 pub const UNCONFIRMED_NODES_HEADER: &str = "troupe-unconfirmed-nodes";
 /// Response header with the mistakes in the setup that a change has caused: comma-separated texts, each percent-encoded.
 pub const WARNING_HEADER: &str = "troupe-warning";
+/// For each warning of [`WARNING_HEADER`], and in its encoding: the name that matches nothing, or an empty text.
+pub const WARNING_NAMES_HEADER: &str = "troupe-warning-names";
 
 /// One page of a list.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]

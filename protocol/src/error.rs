@@ -630,6 +630,11 @@ pub trait Coded: Error {
         self.code().is_for_load().then_some(1)
     }
 
+    /// What a person must do before the request can succeed.
+    fn prerequisite(&self) -> Option<Prerequisite> {
+        None
+    }
+
     /// The missing permission that may have caused the error.
     fn sandbox_refusal(&self) -> Option<&SandboxRefusal> {
         None
@@ -661,6 +666,25 @@ pub struct Problem {
     /// What the sandbox refused before a server failed its test.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub sandbox_refusal: Option<Box<SandboxRefusal>>,
+    /// What a person must do before the request can succeed.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub requires: Option<Box<Prerequisite>>,
+}
+
+/// A step that a request waits for.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(tag = "kind", rename_all = "snake_case")]
+pub enum Prerequisite {
+    /// The caller connects a personal account.
+    Account {
+        /// The server of the account.
+        server: String,
+    },
+    /// An approver approves the call.
+    Approval {
+        /// The ID of the approval.
+        id: String,
+    },
 }
 
 impl Problem {
@@ -676,13 +700,17 @@ impl Problem {
             instance: None,
             correlation_id: None,
             sandbox_refusal: None,
+            requires: None,
         }
     }
 }
 
 impl<E: Coded> From<&E> for Problem {
     fn from(error: &E) -> Self {
-        Self::new(error.code(), error.to_string())
+        Self {
+            requires: error.prerequisite().map(Box::new),
+            ..Self::new(error.code(), error.to_string())
+        }
     }
 }
 

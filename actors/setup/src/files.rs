@@ -19,6 +19,8 @@ static SCHEMA: LazyLock<Value> = LazyLock::new(Setup::json_schema);
 pub(super) struct Fault {
     pub path: Vec<String>,
     pub text: String,
+    /// The name that matches nothing, if that is the fault.
+    pub unknown_name: Option<String>,
 }
 
 impl Fault {
@@ -26,6 +28,14 @@ impl Fault {
         Self {
             path: path.iter().map(|part| (*part).to_owned()).collect(),
             text: text.to_string(),
+            unknown_name: None,
+        }
+    }
+
+    pub fn of_unknown_name(path: &[&str], text: String, name: &str) -> Self {
+        Self {
+            unknown_name: Some(name.to_owned()),
+            ..Self::at(path, text)
         }
     }
 }
@@ -162,6 +172,7 @@ pub(super) fn typed(value: &Value) -> Result<Setup, Fault> {
         }
         // The position is that in the JSON text.
         Fault {
+            unknown_name: None,
             path: path.collect(),
             text: text
                 .rsplit_once(" at line ")
@@ -210,6 +221,7 @@ fn check_keys(value: &Value, schema: &Value, path: &mut Vec<String>, faults: &mu
         if *own == Value::Bool(false) {
             let known = schema["properties"].as_object().into_iter().flat_map(Map::keys);
             faults.push(Fault {
+                unknown_name: None,
                 path: path.clone(),
                 text: unknown_key(&key, &Vec::from_iter(known.map(String::as_str))),
             });

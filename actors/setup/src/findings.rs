@@ -32,6 +32,8 @@ pub struct Finding {
     /// `Warning` if the object is meant to restrict, and may fail to; otherwise `Info`.
     pub severity: Severity,
     pub text: String,
+    /// The name that matches nothing, if that is the mistake.
+    pub unknown_name: Option<String>,
 }
 
 /// The findings by a key that stays the same as long as the mistake does.
@@ -96,7 +98,11 @@ impl Cache {
             let reference = found.reference;
             if !reference.is_pattern() && reference.need != Need::Prefix {
                 let text = format!("no {} matches `{}`", noun_of(reference.target), reference.name);
-                faults.push(Fault::at(&[found.table, &found.object, reference.field], text));
+                faults.push(Fault::of_unknown_name(
+                    &[found.table, &found.object, reference.field],
+                    text,
+                    &reference.name,
+                ));
                 missing.push(reference.name);
             }
         }
@@ -112,7 +118,12 @@ impl Cache {
                 Verdict::Dangles => {}
             }
         }
-        for Fault { mut path, text } in faults {
+        for Fault {
+            mut path,
+            text,
+            unknown_name,
+        } in faults
+        {
             let (table, severity) = (path[0].clone(), severity(restricts(&setup, &path[0], &path[1])));
             path.retain(|part| !part.is_empty());
             let text = printable(&format!("{}: {text}", path.join(".")));
@@ -122,6 +133,7 @@ impl Cache {
                     table,
                     severity,
                     text,
+                    unknown_name,
                 },
             );
         }
@@ -212,6 +224,7 @@ fn outline(parts: &SetupParts, views: &Views) -> Result<Setup, SetupError> {
 fn broken(name: &str, expectation: &Expectation, reason: &str) -> (String, Finding) {
     let key = format!("expectations.{name}");
     let finding = Finding {
+        unknown_name: None,
         table: "expectations".to_owned(),
         severity: severity(!expectation.allowed),
         text: printable(&format!("{key}: does not hold: {reason}")),

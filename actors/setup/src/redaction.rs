@@ -28,7 +28,7 @@ pub(super) fn restored(wanted: &Setup, stored: &Setup) -> Result<Setup, Vec<Faul
         if without_credentials(&path.join("."), former) == *value {
             value.clone_from(former);
         } else {
-            faults.push(Fault {
+            faults.push(Fault { unknown_name: None,
                 path: path.to_vec(),
                 text: format!(
                     "has {MASKED_CREDENTIAL}, which keeps a stored value only while the rest of the field is unchanged; \

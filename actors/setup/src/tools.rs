@@ -158,7 +158,7 @@ impl<'a> Tools<'a> {
             .filter(|pattern| !tools.iter().any(|tool| fits(pattern, tool)))
         {
             let text = no_tool(pattern, tools.iter().map(|tool| tool.name.as_str()));
-            doubts.push(Fault::at(&["rules", name, "tools"], text));
+            doubts.push(Fault::of_unknown_name(&["rules", name, "tools"], text, pattern));
         }
         if self.has_only_names {
             return doubts;

@@ -22,7 +22,7 @@ use tokio_util::io::ReaderStream;
 use troupe_machine::data_dir_default;
 use troupe_protocol::jsonrpc::edit::with_valid_escapes;
 use troupe_protocol::{
-    api::{UNCONFIRMED_NODES_HEADER, WARNING_HEADER},
+    api::{UNCONFIRMED_NODES_HEADER, WARNING_HEADER, WARNING_NAMES_HEADER},
     error::{Code, Problem},
 };
 use url::Url;
@@ -90,8 +90,8 @@ pub struct Client {
     http: reqwest::Client,
     /// Names of the nodes that have not confirmed a change of this client.
     unconfirmed: Mutex<BTreeSet<String>>,
-    /// The node's warnings about the changes of this client.
-    warnings: Mutex<Vec<String>>,
+    /// The node's warnings about the changes of this client, each with the unknown name that it is about.
+    warnings: Mutex<Vec<(String, Option<String>)>>,
     /// Unknown servers and tools about which the command has already warned.
     pub(crate) doubted: Mutex<BTreeSet<String>>,
 }
@@ -150,13 +150,10 @@ impl Client {
     /// Prints the node's warnings about the changes of this client. With `--json`, each is a line of JSON.
     pub fn warn_of_changes(&self, output: Output) {
         let doubted = self.doubted.lock();
-        for warning in self.warnings.lock().iter() {
+        for (warning, name) in self.warnings.lock().iter() {
             if output.json {
                 let _ = writeln!(io::stderr(), "{}", json!({ "warning": warning }));
-            } else if !doubted
-                .iter()
-                .any(|name| warning.contains(&format!("matches `{name}`")))
-            {
+            } else if !name.as_ref().is_some_and(|name| doubted.contains(name)) {
                 output.note(&format!("warning: {warning}"));
             }
         }
@@ -401,7 +398,14 @@ impl Client {
         let warnings = answer.headers().get(WARNING_HEADER);
         if let Some(texts) = warnings.and_then(|texts| texts.to_str().ok()) {
             let decoded = |text: &str| percent_decode_str(text.trim()).decode_utf8_lossy().into_owned();
-            self.warnings.lock().extend(texts.split(',').map(decoded));
+            let names = answer
+                .headers()
+                .get(WARNING_NAMES_HEADER)
+                .and_then(|names| names.to_str().ok());
+            let mut names = names.unwrap_or_default().split(',').map(decoded);
+            for text in texts.split(',') {
+                self.warnings.lock().push((decoded(text), names.next()));
+            }
         }
         let bytes = answer.bytes().await.map_err(failed)?;
         if status.is_success() {

@@ -3,7 +3,7 @@
   import OctagonX from "@lucide/svelte/icons/octagon-x";
   import { link } from "svelte-spa-router";
   import { accountsPage } from "$lib/accounts/api";
-  import { ACCOUNT_NEEDED, serverInLink } from "$lib/accounts/needed";
+  import { ACCOUNT_NEEDED, serverOfAccount } from "$lib/accounts/needed";
   import { errorHref } from "$lib/manual/addresses";
   import { ProblemError } from "$lib/api";
   import { reveal } from "$lib/reveal";
@@ -12,7 +12,7 @@
   let { error, what, again }: { error: Error; what?: string; again?: () => void } = $props();
   const problem = $derived(error instanceof ProblemError ? error : null);
   /** The server at which the person has to connect an account. */
-  const server = $derived(problem?.code === ACCOUNT_NEEDED ? serverInLink(problem.message) : null);
+  const server = $derived(problem?.code === ACCOUNT_NEEDED ? serverOfAccount(problem) : null);
 </script>
 
 <div {@attach reveal} role="alert" class="bg-bad-soft border-bad/40 text-ink flex items-start gap-3 rounded-lg border p-3 text-sm">

@@ -14,6 +14,7 @@ export class ProblemError extends Error {
     readonly correlationId?: string,
     readonly type?: string,
     readonly sandboxRefusal?: Problem["sandbox_refusal"],
+    readonly requires?: Problem["requires"],
   ) {
     super(message);
     this.name = "ProblemError";
@@ -129,7 +130,7 @@ export async function problemOf(response: Response): Promise<ProblemError> {
   try {
     const body = (await response.json()) as Partial<Problem>;
     const message = body.detail || body.title || response.statusText;
-    return new ProblemError(response.status, message, body.code, body.correlation_id ?? correlationId, body.type, body.sandbox_refusal);
+    return new ProblemError(response.status, message, body.code, body.correlation_id ?? correlationId, body.type, body.sandbox_refusal, body.requires);
   } catch {
     const message = PROXY_ANSWERS[response.status] ?? `${response.status} ${response.statusText}`.trim();
     return new ProblemError(response.status, message, undefined, correlationId);

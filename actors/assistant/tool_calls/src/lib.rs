@@ -261,7 +261,10 @@ fn result_of(server: &str, reply: RawReply) -> Result<Value, Box<CallFailure>> {
 
 fn failure(error: &UpstreamError) -> CallFailure {
     CallFailure {
-        problem: Problem::new(error.code(), cause(error)),
+        problem: Problem {
+            detail: cause(error),
+            ..Problem::from(error)
+        },
         may_have_had_effects: !error.is_certainly_not_executed(),
         // The call would be repeated at once, while the limit is still reached.
         is_retryable: error.is_retryable() && error.code() != Code::LimitReached,

@@ -2,6 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 use troupe_protocol::call_approval::ApprovalId;
+use troupe_protocol::error::Prerequisite;
 use troupe_protocol::error::{Code, Coded};
 use troupe_protocol::long_call::{LongCall, LongCallId};
 use troupe_protocol::server::{Audience, ServerName, Transport};
@@ -283,6 +284,9 @@ pub enum UpstreamError {
         what: String,
         reason: String,
         code: Code,
+        /// The approval that the call waits for. It stays on the node that has asked for it.
+        #[serde(skip)]
+        approval: Option<ApprovalId>,
     },
     /// A guard withholds the result.
     #[error("{what} at server {server} was called, but the result is withheld: {reason}")]
@@ -408,6 +412,18 @@ impl Coded for UpstreamError {
             Self::LimitReached { .. } => Code::LimitReached,
             Self::NeedsAccount { .. } => Code::AccountNeeded,
             Self::Held { code, .. } | Self::Withheld { code, .. } | Self::Rejected { code, .. } => *code,
+        }
+    }
+
+    fn prerequisite(&self) -> Option<Prerequisite> {
+        match self {
+            Self::NeedsAccount { server, .. } => Some(Prerequisite::Account {
+                server: server.to_string(),
+            }),
+            Self::Held {
+                approval: Some(id), ..
+            } => Some(Prerequisite::Approval { id: id.to_string() }),
+            _ => None,
         }
     }
 

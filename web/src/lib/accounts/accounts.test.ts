@@ -3,16 +3,16 @@ import { newPair, pairsOf } from "$lib/import/pairs";
 import type { Problem, ServerAccount } from "$lib/types";
 import { refersToAccount, valuesAfter } from "./entry";
 import { isComplete } from "./login";
-import { isConnectedSince, serverInLink, serversWithoutAccount } from "./needed";
+import { isConnectedSince, serverOfAccount, serversWithoutAccount } from "./needed";
 
 const account = (change: Partial<ServerAccount> = {}): ServerAccount => ({ server: "tracker", title: "Tracker", is_connected: true, values: [], ...change });
 const problem = (code: string, detail: string): Problem => ({ type: `/errors/${code}`, title: "", status: 409, detail, code });
-const needed = (server: string) => problem("T3018", `server ${server} requires your own account. Connect your account at https://troupe.example.org/#/accounts?connect=${server}, then repeat the request`);
+const needed = (server: string): Problem => ({ ...problem("T3018", "not connected"), requires: { kind: "account", server } });
 
 describe("calls without an account", () => {
-  it("name the server in the link, which a virtual server hides", () => {
-    expect(serverInLink(needed("my.tracker-2").detail)).toBe("my.tracker-2");
-    expect(serverInLink("the server stopped")).toBeNull();
+  it("name the server of the account, which a virtual server hides", () => {
+    expect(serverOfAccount(needed("my.tracker-2"))).toBe("my.tracker-2");
+    expect(serverOfAccount(problem("T3008", "cancelled"))).toBeNull();
     const calls = [{ server: "desk", problem: needed("tracker") }, { server: "tracker", problem: needed("tracker") }, { server: "mail", problem: problem("T3018", "not connected") }];
     expect(serversWithoutAccount(calls)).toEqual(["tracker", "mail"]);
   });

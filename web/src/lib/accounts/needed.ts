@@ -1,16 +1,16 @@
 // Calls that failed because the caller has not connected an account at the server. Pure.
-import type { ServerAccount, ToolCall } from "../types";
+import type { Problem, ServerAccount, ToolCall } from "../types";
 
 export const ACCOUNT_NEEDED = "T3018";
 
-/** The server in the link of such an error. */
-export function serverInLink(detail: string): string | null {
-  return detail.match(/#\/accounts\?connect=([\w.-]*\w)/)?.[1] ?? null;
+/** The server at which such an error asks for an account. */
+export function serverOfAccount({ requires }: Pick<Problem, "requires">): string | null {
+  return requires?.kind === "account" ? requires.server : null;
 }
 
 /** The servers at which these calls required an account. */
 export function serversWithoutAccount(calls: Pick<ToolCall, "server" | "problem">[]): string[] {
-  const servers = calls.flatMap(({ server, problem }) => (problem?.code === ACCOUNT_NEEDED ? [serverInLink(problem.detail) ?? server] : []));
+  const servers = calls.flatMap(({ server, problem }) => (problem?.code === ACCOUNT_NEEDED ? [serverOfAccount(problem) ?? server] : []));
   return [...new Set(servers)];
 }
 

@@ -46,7 +46,7 @@ it("keeps decided requests in their places", () => {
 
 it("finds the approvals of calls in the chat", () => {
   const call = (change: object) => ({ server: "shop", tool: "refund", arguments: {}, result: null, failed: false, duration_ms: null, ...change }) as ToolCall;
-  const late = call({ failed: true, problem: { code: "T4201", detail: `the call requires approval ${ID}. An approver can approve the call in the web UI …` } });
+  const late = call({ failed: true, problem: { code: "T4201", requires: { kind: "approval", id: ID } } });
   const turn = { calls: [call({}), call({ result: {} }), late, call({ tool: "list" })] } as unknown as Turn;
   const waiting = request("a");
   const approved = request(ID, { state: "approved" });

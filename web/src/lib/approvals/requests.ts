@@ -4,7 +4,6 @@ import type { CallApproval, ToolCall, Turn } from "../types";
 
 /** The error code of a call that was not approved in time. */
 const APPROVAL_REQUIRED = "T4201";
-const APPROVAL_ID = /\b[0-9A-HJKMNP-TV-Z]{26}\b/;
 
 /** Whether the signed-in person can approve or reject the call. */
 export function canDecide(approval: CallApproval): boolean {
@@ -47,7 +46,7 @@ export type HeldCall = { call: ToolCall; approval?: CallApproval };
 export function heldCalls(turn: Turn, approvals: readonly CallApproval[]): HeldCall[] {
   return turn.calls.flatMap((call): HeldCall[] => {
     if (call.problem?.code === APPROVAL_REQUIRED) {
-      const id = call.problem.detail.match(APPROVAL_ID)?.[0];
+      const id = call.problem.requires?.kind === "approval" ? call.problem.requires.id : undefined;
       return [{ call, approval: approvals.find((approval) => approval.id === id) }];
     }
     const isRunning = call.result == null && !call.failed;

@@ -101,6 +101,7 @@ impl CallRefused {
                 reason: self.to_string(),
                 server,
                 what,
+                approval: None,
             },
             Self::Limited(RetryAfter { after, reason, .. }) => UpstreamError::LimitReached {
                 server,

@@ -124,6 +124,7 @@ fn not_sent(request: &CallContext<'_>, error: &WriteError) -> UpstreamError {
         what: request.subject(),
         reason: reason_of(error),
         code: error.code(),
+        approval: None,
     }
 }
 

@@ -92,7 +92,7 @@ impl KeptHandle {
                 other => other.to_string(),
             };
             if !matches!(error, KeptError::Write(_) | KeptError::Store(_)) {
-                return UpstreamError::Held { server, what, reason, code };
+                return UpstreamError::Held { server, what, reason, code, approval: None };
             }
             let reason = format!(
                 "this request for {what} was not sent to server {server}: {reason}. An earlier call with the same \

@@ -13,7 +13,7 @@ use percent_encoding::{AsciiSet, CONTROLS, utf8_percent_encode};
 use troupe_edge::Caller;
 use troupe_protocol::{
     access::{Principal, Role},
-    api::{Remedy, WARNING_HEADER, Warning, WarningScope},
+    api::{Remedy, WARNING_HEADER, WARNING_NAMES_HEADER, Warning, WarningScope},
     text::shortened,
 };
 use troupe_setup::{Finding, Findings};
@@ -110,7 +110,18 @@ pub(crate) async fn name_new(State(state): State<ApiState>, request: Request, ne
         let mut new = by_severity(new.map(|(_, finding)| finding));
         // The body has the warnings about the items.
         new.retain(|finding| !(is_virtual_server && finding.table == "virtual_servers"));
+        let mut names = vec![String::new(); texts.len()];
+        names.extend(
+            new.iter()
+                .map(|finding| finding.unknown_name.clone().unwrap_or_default()),
+        );
         texts.extend(new.iter().map(|finding| finding.text.clone()));
+        names.truncate(encoded(&texts).len());
+        if names.iter().any(|name| !name.is_empty())
+            && let Ok(value) = HeaderValue::from_str(&encoded(&names).join(", "))
+        {
+            response.headers_mut().insert(WARNING_NAMES_HEADER, value);
+        }
     }
     if !texts.is_empty()
         && let Ok(value) = HeaderValue::from_str(&header_of(&texts))
@@ -137,18 +148,27 @@ fn by_severity<'a>(findings: impl Iterator<Item = &'a Finding>) -> Vec<&'a Findi
 }
 
 fn header_of(texts: &[String]) -> String {
-    let (mut values, mut bytes) = (Vec::new(), 0);
-    for text in texts {
+    let mut values = encoded(texts);
+    let more = texts.len() - values.len();
+    if more > 0 {
+        values.push(format!(
+            "further findings about the setup: {more}; see `troupe status`"
+        ));
+    }
+    values.join(", ")
+}
+
+/// As many of the first texts as fit into a header.
+fn encoded(texts: &[String]) -> Vec<String> {
+    let mut values = Vec::new();
+    let mut bytes = 0;
+    for text in texts.iter().take(SHOWN_MAX) {
         let value = utf8_percent_encode(&shortened(text, TEXT_CHARS_MAX), ENCODED).to_string();
         bytes += value.len();
-        if bytes > HEADER_BYTES_MAX || values.len() == SHOWN_MAX {
-            let more = texts.len() - values.len();
-            values.push(format!(
-                "further findings about the setup: {more}; see `troupe status`"
-            ));
+        if bytes > HEADER_BYTES_MAX {
             break;
         }
         values.push(value);
     }
-    values.join(", ")
+    values
 }

@@ -219,6 +219,7 @@ fn of_problem(problem: Problem) -> Problem {
         instance: None,
         correlation_id: problem.correlation_id,
         sandbox_refusal: None,
+        requires: None,
     }
 }
 

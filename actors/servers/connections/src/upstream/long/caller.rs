@@ -334,6 +334,7 @@ impl Caller<'_> {
                     what: self.request.subject(),
                     reason: "an equal call of another client needed input; repeat the call".to_owned(),
                     code: Code::CallCancelled,
+                    approval: None,
                 })
             }
             (reply, ..) => reply,

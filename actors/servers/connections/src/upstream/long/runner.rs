@@ -279,6 +279,7 @@ impl Runner {
             what: self.claimed.tool.clone(),
             reason: reason.to_owned(),
             code: Code::ServerNotFound,
+            approval: None,
         };
         self.unsent(pool, error)
     }

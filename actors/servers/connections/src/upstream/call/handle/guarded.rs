@@ -383,7 +383,15 @@ impl UpstreamHandle {
                 }
             };
             if let Some(approval) = decided {
-                let refused = |code, reason| refused_by(approval.rejecter(), code, reason);
+                let refused = |code, reason| {
+                    let mut error = refused_by(approval.rejecter(), code, reason);
+                    if let UpstreamError::Held { approval: id, .. } = &mut error
+                        && approval.is_pending()
+                    {
+                        *id = Some(approval.approval().id);
+                    }
+                    error
+                };
                 break (approvals, self.granted(approvals, &approval, &refused).await?);
             }
         };
@@ -478,6 +486,7 @@ fn held(request: &CallContext<'_>, code: Code, reason: String) -> UpstreamError 
         what: request.subject(),
         reason,
         code,
+        approval: None,
     }
 }
 
