@@ -204,7 +204,7 @@ impl ProcessInfo {
 impl UpstreamInfo {
     /// Whether the server declares the extension for tasks, which works only in the modern era.
     pub fn has_task_extension(&self) -> bool {
-        self.capabilities["extensions"][crate::mcp::extensions::TASKS].is_object()
+        crate::mcp::extensions::has_tasks(&self.capabilities)
     }
 
     /// Whether the server declared the capability that this list requires.

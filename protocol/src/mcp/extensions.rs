@@ -19,6 +19,11 @@ const APPS_ONLY: &str = r#"{"io.modelcontextprotocol/ui":{"mimeTypes":["text/htm
 /// declarations of clients.
 pub const TASKS: &str = "io.modelcontextprotocol/tasks";
 
+/// Whether these capabilities have the extension [`TASKS`].
+pub fn has_tasks(capabilities: &serde_json::Value) -> bool {
+    capabilities["extensions"][TASKS].is_object()
+}
+
 /// Maximum number of different sets, and of different texts for them. Further clients count as clients with MCP Apps or
 /// without extensions.
 const SETS_MAX: usize = 64;

@@ -23,6 +23,7 @@ use troupe_connections::upstream::{
 use troupe_outbound::ScriptHost;
 use troupe_policy::{CallContext, CallSource};
 use troupe_protocol::jsonrpc::{RawMessage, RawReply, edit};
+use troupe_protocol::mcp::extensions;
 use troupe_protocol::mcp::{Era, LogLevel, Profile, meta, method, wants_input};
 use troupe_protocol::server::ServerName;
 use troupe_runtime::boxed;
@@ -434,8 +435,7 @@ pub(super) fn profile_of(client: &Client, session: Option<&Session>, has_stream:
 
 /// A modern server's list of tools for a legacy client: each tool says whether its calls may become tasks.
 fn with_tasks_of_tools(exchange: &Exchange<'_>, reply: RawReply) -> RawReply {
-    if exchange.method != method::TOOLS_LIST
-        || !tasks::modern_server_has(&exchange.upstream.info().capabilities)
+    if exchange.method != method::TOOLS_LIST || !extensions::has_tasks(&exchange.upstream.info().capabilities)
     {
         return reply;
     }

@@ -3,6 +3,7 @@
 use serde_json::value::to_raw_value;
 use serde_json::{Value, json};
 use troupe_protocol::access::Principal;
+use troupe_protocol::mcp::extensions;
 use troupe_protocol::mcp::{Descriptor, Era, ListKind, extensions, method};
 use troupe_protocol::server::{Audience, ServerName};
 use troupe_protocol::upstream::UpstreamInfo;
@@ -351,12 +352,12 @@ fn translated(client: Era, server: Era, capabilities: Value) -> Value {
         Some(Value::Object(extensions)) => extensions,
         _ => serde_json::Map::new(),
     };
-    extensions.remove(tasks::EXTENSION);
+    extensions.remove(extensions::TASKS);
     match client {
         Era::Modern if tasks::legacy_server_has(&own) => {
-            extensions.insert(tasks::EXTENSION.to_owned(), json!({}));
+            extensions.insert(extensions::TASKS.to_owned(), json!({}));
         }
-        Era::Legacy if tasks::modern_server_has(&own) => {
+        Era::Legacy if extensions::has_tasks(&own) => {
             let of_tools = json!({ "cancel": {}, "requests": { "tools": { "call": {} } } });
             capabilities.insert("tasks".to_owned(), of_tools);
         }

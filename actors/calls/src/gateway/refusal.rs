@@ -7,6 +7,7 @@ use serde_json::json;
 use troupe_outbound::UpstreamError;
 use troupe_protocol::error::{Code, Coded};
 use troupe_protocol::jsonrpc::{code as jsonrpc_code, edit};
+use troupe_protocol::mcp::extensions;
 use troupe_protocol::mcp::{Era, code as mcp_code, method};
 use troupe_protocol::server::ServerName;
 use troupe_protocol::virtual_server::VirtualKind;
@@ -262,7 +263,7 @@ impl Refusal {
             let _ = write!(
                 data,
                 r#","requiredCapabilities":{{"extensions":{{"{}":{{}}}}}}"#,
-                tasks::EXTENSION
+                extensions::TASKS
             );
         }
         data.push('}');

@@ -12,6 +12,7 @@ use troupe_store::StoreError;
 use super::core::Core;
 use super::error::LogError;
 use super::forward;
+use super::image::for_each_chunk;
 use super::machine::number;
 use super::raft::Metrics;
 
@@ -112,11 +113,8 @@ fn has_laggards(core: &Core, metrics: &Metrics, entries: u64) -> bool {
 pub(super) async fn state_bytes(core: &Core) -> Result<u64, LogError> {
     let machine = core.machine.clone();
     let counted = blocking(move || -> Result<u64, StoreError> {
-        let (mut state, mut bytes) = (machine.behold().1?, 0);
-        while let Some(chunk) = state.next_chunk()? {
-            bytes += chunk.len() as u64;
-        }
-        Ok(bytes)
+        let mut state = machine.behold().1?;
+        for_each_chunk(|| state.next_chunk(), |_| Ok(()))
     });
     Ok(counted.await.map_err(|error| core.fatal(error))??)
 }

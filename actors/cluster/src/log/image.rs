@@ -53,6 +53,19 @@ pub struct ImageWriter<W> {
     chunks: u64,
 }
 
+/// Passes each chunk of a state on, and returns the state's size in bytes.
+pub(super) fn for_each_chunk<E>(
+    mut next: impl FnMut() -> Result<Option<Vec<u8>>, E>,
+    mut take: impl FnMut(&[u8]) -> Result<(), E>,
+) -> Result<u64, E> {
+    let mut bytes = 0;
+    while let Some(chunk) = next()? {
+        take(&chunk)?;
+        bytes += chunk.len() as u64;
+    }
+    Ok(bytes)
+}
+
 impl<W: Write> ImageWriter<W> {
     /// An image of records.
     pub fn begin(out: W, header: &[u8]) -> Result<Self, ImageError> {

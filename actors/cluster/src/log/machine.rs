@@ -24,6 +24,7 @@ use troupe_store::{RecordBatch, ReplicatedState, ReplicatedTree, Store, StoreErr
 
 use super::digest::{Comparison, Digest, Digests};
 use super::entries::{EntriesError, LogEntries};
+use super::image::for_each_chunk;
 use super::raft::{LogId, SnapshotMeta, StoredMembership};
 use super::requests::{RequestRecord, Requests};
 use super::snapshot::{SnapshotError, SnapshotFile, Snapshots};
@@ -335,11 +336,10 @@ impl Machine {
         let read = blocking(move || {
             let mut installation = state.install()?;
             let mut reader = file.chunks()?;
-            file.state_bytes = 0;
-            while let Some(chunk) = reader.next_chunk().map_err(|error| file.at(error))? {
-                installation.take(&chunk)?;
-                file.state_bytes += chunk.len() as u64;
-            }
+            file.state_bytes = for_each_chunk::<MachineError>(
+                || Ok(reader.next_chunk().map_err(|error| file.at(error))?),
+                |chunk| Ok(installation.take(chunk)?),
+            )?;
             Ok::<_, MachineError>((installation, file))
         });
         let (installation, file) = read.await??;

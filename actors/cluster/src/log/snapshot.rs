@@ -23,6 +23,7 @@ use troupe_protocol::wire;
 use troupe_store::replicated::ReplicatedSnapshot;
 use troupe_store::{StoreError, files};
 
+use super::image::for_each_chunk;
 use super::image::{ImageError, ImageReader, ImageWriter};
 use super::raft::{LogId, Snapshot, SnapshotMeta};
 
@@ -289,11 +290,10 @@ impl SnapshotFile {
             error,
         })?;
         let mut writer = ImageWriter::begin(out, &header).map_err(failed)?;
-        let mut state_bytes = 0;
-        while let Some(chunk) = state.next_chunk()? {
-            writer.chunk(&chunk).map_err(failed)?;
-            state_bytes += chunk.len() as u64;
-        }
+        let state_bytes = for_each_chunk(
+            || Ok(state.next_chunk()?),
+            |chunk| writer.chunk(chunk).map_err(failed),
+        )?;
         writer.finish().map_err(failed)?;
         Ok(state_bytes)
     }
@@ -341,8 +341,6 @@ fn read_meta(path: &Path) -> Result<(SnapshotMeta, SnapshotFile), SnapshotError>
         path: path.to_owned(),
         error,
     })?;
-    while let Some(chunk) = reader.next_chunk().map_err(|error| at(path, error))? {
-        file.state_bytes += chunk.len() as u64;
-    }
+    file.state_bytes = for_each_chunk(|| reader.next_chunk(), |_| Ok(())).map_err(|error| at(path, error))?;
     Ok((meta, file))
 }

@@ -17,6 +17,7 @@ use troupe_protocol::cluster::{ClusterFormat, NodeName};
 use troupe_protocol::time::Timestamp;
 use troupe_runtime::Deadline;
 use troupe_runtime::try_blocking;
+use troupe_secrets::vault::VaultError;
 use troupe_secrets::vault::backup::{SecretsRestore, remove_secrets};
 use troupe_secrets::vault::{self, BackupKey};
 use troupe_store::life_cycle::Restore;
@@ -98,8 +99,12 @@ impl Backups {
         let (store, file) = (self.store.clone(), request.backup);
         let is_given = request.given_key.is_some();
         let mut keys = Vec::from_iter(request.given_key);
-        // The backup may be what gives this node the current key.
-        keys.extend(self.vault.backup_key().ok());
+        match self.vault.backup_key() {
+            Ok(key) => keys.push(key),
+            // The backup may be what gives this node the current key.
+            Err(VaultError::KeyAbsent) => {}
+            Err(error) => return Err(error.into()),
+        }
         keys.extend(request.own_keys);
         let examined = try_blocking(move || {
             let mut backup = open(file, &keys)?;

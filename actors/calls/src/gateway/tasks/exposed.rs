@@ -12,6 +12,7 @@ use tokio::sync::mpsc;
 use tokio::time::timeout;
 use troupe_protocol::jsonrpc::edit::{self, ObjectEdits, json_string};
 use troupe_protocol::jsonrpc::{Kind, Message, RawMessage};
+use troupe_protocol::mcp::extensions;
 use troupe_protocol::mcp::{Descriptor, Era, method, names};
 use troupe_protocol::server::ServerName;
 use troupe_protocol::upstream::UpstreamInfo;
@@ -40,7 +41,7 @@ pub(crate) struct AboutTask {
 pub(crate) fn server_has(info: &UpstreamInfo) -> bool {
     match info.era {
         Era::Legacy => mapping::legacy_server_has(&info.capabilities),
-        Era::Modern => mapping::modern_server_has(&info.capabilities),
+        Era::Modern => extensions::has_tasks(&info.capabilities),
     }
 }
 
@@ -51,7 +52,7 @@ pub(crate) fn announce(capabilities: &mut Value, client: Era) {
             let of_tools = serde_json::json!({ "tools": { "call": {} } });
             capabilities["tasks"] = serde_json::json!({ "list": {}, "cancel": {}, "requests": of_tools });
         }
-        Era::Modern => capabilities["extensions"][super::EXTENSION] = serde_json::json!({}),
+        Era::Modern => capabilities["extensions"][extensions::TASKS] = serde_json::json!({}),
     }
 }
 
@@ -396,6 +397,6 @@ mod tests {
             capabilities
         };
         assert!(announced(Era::Legacy)["tasks"]["requests"]["tools"]["call"].is_object());
-        assert!(announced(Era::Modern)["extensions"][super::super::EXTENSION].is_object());
+        assert!(announced(Era::Modern)["extensions"][extensions::TASKS].is_object());
     }
 }

@@ -11,9 +11,8 @@ use serde_json::value::RawValue;
 use troupe_protocol::jsonrpc::RawReply;
 use troupe_protocol::jsonrpc::edit::{self, ObjectEdits};
 use troupe_protocol::mcp::ClientCapabilities;
+use troupe_protocol::mcp::extensions;
 
-/// The extension of the modern era.
-pub(crate) const EXTENSION: &str = "io.modelcontextprotocol/tasks";
 /// The key of `_meta` that says to which task a legacy message belongs.
 pub(super) const RELATED_TASK: &str = "io.modelcontextprotocol/related-task";
 
@@ -42,18 +41,13 @@ pub(crate) fn legacy_server_has(capabilities: &Value) -> bool {
     capabilities["tasks"]["requests"]["tools"]["call"].is_object()
 }
 
-/// Whether a modern server makes tasks of calls.
-pub(crate) fn modern_server_has(capabilities: &Value) -> bool {
-    capabilities["extensions"][EXTENSION].is_object()
-}
-
 /// Whether a modern client supports tasks.
 pub(super) fn client_knows(capabilities: &ClientCapabilities) -> bool {
     let Ok(all) = serde_json::from_str::<&RawValue>(capabilities.as_str()) else {
         return false;
     };
     let extensions = edit::member(all, "extensions");
-    extensions.is_some_and(|extensions| edit::member(extensions, EXTENSION).is_some())
+    extensions.is_some_and(|extensions| edit::member(extensions, extensions::TASKS).is_some())
 }
 
 /// The capabilities of a client with the extension among them.
@@ -61,7 +55,7 @@ pub(super) fn knowing(capabilities: &ClientCapabilities) -> Option<ClientCapabil
     let all: &RawValue = serde_json::from_str(capabilities.as_str()).ok()?;
     let empty = raw("{}")?;
     let extensions = edit::member(all, "extensions").unwrap_or(&empty);
-    let extensions = with(extensions, &[(EXTENSION, Cow::Borrowed("{}"))], &[])?;
+    let extensions = with(extensions, &[(extensions::TASKS, Cow::Borrowed("{}"))], &[])?;
     let all = with(all, &[("extensions", Cow::Borrowed(extensions.get()))], &[])?;
     Some(ClientCapabilities::new(all))
 }
@@ -70,7 +64,7 @@ pub(super) fn knowing(capabilities: &ClientCapabilities) -> Option<ClientCapabil
 pub(super) fn unknowing(capabilities: &ClientCapabilities) -> Option<ClientCapabilities> {
     let all: &RawValue = serde_json::from_str(capabilities.as_str()).ok()?;
     let extensions = edit::member(all, "extensions")?;
-    let extensions = with(extensions, &[], &[EXTENSION])?;
+    let extensions = with(extensions, &[], &[extensions::TASKS])?;
     let all = with(all, &[("extensions", Cow::Borrowed(extensions.get()))], &[])?;
     Some(ClientCapabilities::new(all))
 }
@@ -351,7 +345,7 @@ mod tests {
         assert!(client_knows(&knowing));
         assert!(knowing.as_str().contains("x/y") && knowing.as_str().contains("elicitation"));
         let server = json!({ "tasks": { "requests": { "tools": { "call": {} } } } });
-        assert!(legacy_server_has(&server) && !modern_server_has(&server));
+        assert!(legacy_server_has(&server) && !extensions::has_tasks(&server));
         let tool = |execution: &str| Support::of(&raw(&format!(r#"{{"name":"t"{execution}}}"#)).unwrap());
         assert_eq!(tool(""), Support::Forbidden);
         assert_eq!(

@@ -30,14 +30,13 @@ use std::sync::Arc;
 use std::time::Duration;
 
 pub(super) use elsewhere::shared_table;
-pub(super) use mapping::{
-    EXTENSION, created_id, id_of, legacy_server_has, modern_server_has, tools_for_legacy,
-};
+pub(super) use mapping::{created_id, id_of, legacy_server_has, tools_for_legacy};
 pub(super) use table::TaskTable;
 
 use serde_json::value::RawValue;
 use troupe_connections::upstream::{Envelope, Params};
 use troupe_protocol::jsonrpc::RawReply;
+use troupe_protocol::mcp::extensions;
 use troupe_protocol::mcp::{Era, method};
 
 use super::exchange::{Exchange, source_of};
@@ -117,7 +116,7 @@ impl Gateway {
 pub(super) fn may_tell_of_tasks(method: &str, client: &Client, envelope: Envelope<'_>) -> bool {
     let wants_task = || match client.era {
         Era::Legacy => envelope.task.is_some(),
-        Era::Modern => client.capabilities.as_str().contains(EXTENSION),
+        Era::Modern => client.capabilities.as_str().contains(extensions::TASKS),
     };
     match method {
         method::TOOLS_CALL => wants_task(),

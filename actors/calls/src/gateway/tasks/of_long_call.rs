@@ -291,6 +291,7 @@ mod tests {
     #![allow(clippy::unwrap_used)]
     use super::*;
     use crate::gateway::long_calls::tests::{ID, result_of, running};
+    use troupe_protocol::mcp::extensions;
 
     #[test]
     fn the_task_has_the_id_and_progress_of_the_call() {
@@ -323,6 +324,6 @@ mod tests {
         assert!(mapping::legacy_server_has(&capabilities));
         assert!(capabilities["tasks"].get("list").is_none());
         announce(&mut capabilities, Era::Modern);
-        assert!(mapping::modern_server_has(&capabilities));
+        assert!(extensions::has_tasks(&capabilities));
     }
 }

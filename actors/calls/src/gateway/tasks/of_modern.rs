@@ -15,6 +15,7 @@ use serde_json::value::RawValue;
 use tokio::sync::mpsc;
 use tokio::time::Instant;
 use troupe_protocol::jsonrpc::{RawMessage, RawReply, edit};
+use troupe_protocol::mcp::extensions;
 use troupe_protocol::mcp::{method, names};
 use troupe_protocol::server::ServerName;
 
@@ -39,7 +40,7 @@ impl Gateway {
         session: &Session,
         params: Option<&RawValue>,
     ) -> Option<Result<RawReply, Refusal>> {
-        if !mapping::modern_server_has(&exchange.upstream.info().capabilities) {
+        if !extensions::has_tasks(&exchange.upstream.info().capabilities) {
             return None;
         }
         let knowing = Client {

@@ -71,6 +71,15 @@ pub struct CallOptions {
     pub long_call: Option<LongCallId>,
 }
 
+/// Troupe's own requests have none of the three.
+pub(super) fn has_caller<P, Q>(
+    caller: Option<CallerId>,
+    progress: Option<&P>,
+    questions: Option<&Q>,
+) -> bool {
+    caller.is_some() || progress.is_some() || questions.is_some()
+}
+
 impl CallOptions {
     /// A request of Troupe itself.
     pub fn own(deadline: Deadline) -> Self {
@@ -111,7 +120,7 @@ impl CallOptions {
 
     /// Whether the request has a caller, who may get the server's questions and notifications.
     pub(super) fn is_of_caller(&self) -> bool {
-        self.caller().is_some() || self.progress.is_some() || self.questions.is_some()
+        has_caller(self.caller(), self.progress.as_ref(), self.questions.as_ref())
     }
 
     /// Whether Troupe requests progress although the caller may not: progress restarts the timeout.

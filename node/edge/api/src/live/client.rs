@@ -11,7 +11,7 @@ use axum::{
 };
 use futures::{Stream, StreamExt, stream::select_all};
 use strum::VariantNames;
-use tokio::time::{Instant, MissedTickBehavior, interval};
+use tokio::time::Instant;
 use tokio_stream::{StreamMap, wrappers::BroadcastStream};
 use troupe_edge::state::LiveClient;
 use troupe_edge::{ApiError, ApiResult, Caller};

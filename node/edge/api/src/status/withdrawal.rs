@@ -3,14 +3,11 @@
 //! Such a node may be unable to write, so its peers ask it. A peer without a link to it asks through the others.
 
 use std::collections::BTreeMap;
-use std::sync::Arc;
 use std::time::Duration;
 
-use bytes::Bytes;
-use futures::future::{BoxFuture, join_all};
+use futures::future::join_all;
 use troupe_cluster::Rpc;
-use troupe_cluster::dispatcher::{decode, encode};
-use troupe_cluster::{EntityContext, ServiceError};
+use troupe_cluster::ServiceError;
 use troupe_protocol::api::{Remedy, Severity, Warning, WarningScope};
 use troupe_protocol::cluster::{ClusterStatus, MemberState};
 use troupe_protocol::id::NodeId;

@@ -16,6 +16,7 @@ use tokio::task::JoinSet;
 use tokio_util::task::AbortOnDropHandle;
 use troupe_outbound::caller_name::CallerHeaders;
 use troupe_protocol::jsonrpc::RawReply;
+use troupe_protocol::mcp::extensions;
 use troupe_protocol::mcp::{Era, Profile, ProtocolVersion, header, method};
 use troupe_protocol::trace::TraceParent;
 use url::Url;
@@ -133,8 +134,7 @@ impl HttpLink {
 
     /// Keeps the requests to a server with tasks at one address, because a task is known only where it began.
     pub fn note_capabilities(&self, capabilities: &serde_json::Value) {
-        let extension = &capabilities["extensions"]["io.modelcontextprotocol/tasks"];
-        if !capabilities["tasks"].is_null() || !extension.is_null() {
+        if !capabilities["tasks"].is_null() || extensions::has_tasks(capabilities) {
             self.link_state.target.bind();
         }
     }

@@ -9,7 +9,6 @@ use troupe_protocol::{
     access::{KeyId, KeyInfo, KeyRotation, Principal, Role},
     api::CreatedKey,
     error::Code,
-    time::Timestamp,
 };
 use troupe_runtime::clock;
 use utoipa_axum::{router::OpenApiRouter, routes};

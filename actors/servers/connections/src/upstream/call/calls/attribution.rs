@@ -21,6 +21,7 @@ use troupe_protocol::mcp::{LogLevel, meta, method};
 use troupe_runtime::FastMap;
 
 use super::{CallTable, Entry, ProgressTo};
+use crate::upstream::messages::has_caller;
 use crate::upstream::to_client::questions::{Question, QuestionsTo};
 
 /// Time for which a server is assumed to process an abandoned call without a response.
@@ -146,7 +147,11 @@ impl Entry {
     /// Whether the call is from a caller. Troupe's own calls, such as health checks, receive no questions and
     /// notifications.
     pub(super) fn is_of_caller(&self) -> bool {
-        self.caller.is_some() || self.call.progress.is_some() || self.call.questions.is_some()
+        has_caller(
+            self.caller,
+            self.call.progress.as_ref(),
+            self.call.questions.as_ref(),
+        )
     }
 
     /// Whether the server may be processing the call.
