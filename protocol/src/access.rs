@@ -73,7 +73,6 @@ pub use via::Via;
     strum::IntoStaticStr,
     strum::VariantNames,
 )]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "snake_case")]
 #[strum(serialize_all = "snake_case")]
 pub enum Role {
@@ -107,7 +106,6 @@ impl Role {
     strum::Display,
     strum::EnumString,
 )]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "snake_case")]
 #[strum(serialize_all = "snake_case")]
 pub enum ToolsShown {
@@ -132,7 +130,6 @@ ulid_id!(
 
 /// An account at the authorization server (OAuth), as described by an access token.
 #[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct Account {
     /// Stable ID of the account, the same in all of its tokens.
     pub id: String,
@@ -143,79 +140,62 @@ pub struct Account {
     pub terms: String,
     /// The values of the account's groups claim.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    #[cfg_attr(test, ts(as = "Option<Vec<String>>", optional))]
     pub groups: Vec<String>,
     /// Further claims for the conditions of access rules, each as JSON text.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
-    #[cfg_attr(test, ts(as = "Option<BTreeMap<String, String>>", optional))]
     pub claims: BTreeMap<String, String>,
     /// Time at which the authorization server stated these facts.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(test, ts(optional))]
     pub stated_at: Option<Timestamp>,
     /// Value of the claim that `oauth.subject_claim` names.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(test, ts(optional))]
     pub subject: Option<String>,
 }
 
 /// The identity behind a request. `actors::access` derives it from a key, a browser session or a token. The node
 /// creates a principal for callers without credentials.
 #[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct Principal {
     /// Name of the principal: the name of the key, `oauth:` and the name of the account, `anonymous`, or `node`.
     pub name: String,
     /// Role of the principal.
     pub role: Role,
     /// API key with which the principal authenticated, if any.
-    #[cfg_attr(test, ts(optional))]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub key_id: Option<KeyId>,
     /// Account with which the principal authenticated, if any.
-    #[cfg_attr(test, ts(optional))]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub account: Option<Account>,
     /// User behind the key or account, if known.
-    #[cfg_attr(test, ts(optional))]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub user: Option<UserId>,
     /// Users that were linked to this user. Their conversations and documents belong to the principal, too.
-    #[cfg_attr(test, ts(as = "Option<Vec<UserId>>", optional))]
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub linked: Vec<UserId>,
     /// Tools that `/mcp` lists for the clients of the principal.
-    #[cfg_attr(test, ts(as = "Option<ToolsShown>", optional))]
     #[serde(default, skip_serializing_if = "ToolsShown::is_full")]
     pub tools: ToolsShown,
     /// Settings for the MCP client of the key.
-    #[cfg_attr(test, ts(as = "Option<ClientFit>", optional))]
     #[serde(default, skip_serializing_if = "ClientFit::is_default")]
     pub client: ClientFit,
     /// For a key without a user: the key whose conversations, documents and personal accounts it shares.
-    #[cfg_attr(test, ts(optional))]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub acts_for: Option<KeyId>,
     /// Whether the key has restrictions. It then reaches only the conversations and documents that it has created.
-    #[cfg_attr(test, ts(as = "Option<bool>", optional))]
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_restricted: bool,
     /// Whether the principal is in a permitted call of a tool for documents, which reads added documents despite
     /// `is_restricted`.
-    #[cfg_attr(test, ts(skip))]
     #[serde(skip)]
     pub calls_document_tool: bool,
     /// The virtual server through which the principal makes this request.
-    #[cfg_attr(test, ts(skip))]
     #[serde(skip)]
     pub via: Option<Arc<Via>>,
     /// Those headers of this MCP request that the entry of any server names, by their names in lower case.
-    #[cfg_attr(test, ts(skip))]
     #[schema(ignore)]
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub client_headers: BTreeMap<String, Vec<u8>>,
     /// What the caller has read, for rules with `after`. A conversation sets it; for other calls, the gate looks it up.
-    #[cfg_attr(test, ts(skip))]
     #[schema(ignore)]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub earlier_reads: Option<Vec<EarlierRead>>,
@@ -381,13 +361,11 @@ impl Principal {
 
 /// An API key that was revoked recently.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct RevokedKey {
     /// Name of the key. A new key may have the same name.
     pub name: String,
     /// Name of the key's owner, if the key had one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(test, ts(optional))]
     pub user: Option<String>,
     /// Time of the revocation.
     pub revoked_at: Timestamp,
@@ -395,7 +373,6 @@ pub struct RevokedKey {
 
 /// An API key in lists, without the key itself.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct KeyInfo {
     /// ID of the key.
     pub id: KeyId,
@@ -407,37 +384,29 @@ pub struct KeyInfo {
     #[serde(default)]
     pub tools: ToolsShown,
     /// Settings for the MCP client of the key.
-    #[cfg_attr(test, ts(as = "Option<ClientFit>", optional))]
     #[serde(default, skip_serializing_if = "ClientFit::is_default")]
     pub client: ClientFit,
     /// First characters of the key, by which people recognise it: `trp_Ab3d…`.
     pub hint: String,
     /// The user that the key belongs to.
-    #[cfg_attr(test, ts(optional))]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub user: Option<String>,
     /// Whether the key is refused because the user on whom it depends is deactivated.
-    #[cfg_attr(test, ts(as = "Option<bool>", optional))]
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_user_deactivated: bool,
     /// For a key without a user: the user with an account on whose role the key depends.
-    #[cfg_attr(test, ts(optional))]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub sponsor: Option<UserId>,
     /// Restrictions of the key.
-    #[cfg_attr(test, ts(as = "Option<KeyScope>", optional))]
     #[serde(default, skip_serializing_if = "KeyScope::is_everything")]
     pub scope: KeyScope,
     /// Expiry of the key.
-    #[cfg_attr(test, ts(optional))]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub expires_at: Option<Timestamp>,
     /// Expiry of the old secret after a rotation. May have passed.
-    #[cfg_attr(test, ts(optional))]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub old_secret_expires_at: Option<Timestamp>,
     /// For a key that an MCP client holds through OAuth: the client and its address.
-    #[cfg_attr(test, ts(optional))]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub grant: Option<Grant>,
     /// Creation time.
@@ -445,14 +414,12 @@ pub struct KeyInfo {
     /// Principal that created the key.
     pub created_by: String,
     /// Last use of the key, to within a minute.
-    #[cfg_attr(test, ts(optional))]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub last_used_at: Option<Timestamp>,
 }
 
 /// A change that someone else made to the caller's user, keys or accounts.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct ChangeByOther {
     /// Time of the change.
     pub at: Timestamp,
@@ -466,7 +433,6 @@ pub struct ChangeByOther {
 
 /// Request for a new API key.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(deny_unknown_fields)]
 pub struct NewKey {
     /// Unique name, such as the person or program that uses the key. At most 64 characters.
@@ -475,40 +441,32 @@ pub struct NewKey {
     pub role: Role,
     /// Tools that `/mcp` lists for the clients of the key. Default: all tools.
     #[serde(default)]
-    #[cfg_attr(test, ts(as = "Option<ToolsShown>", optional))]
     pub tools: ToolsShown,
     /// Settings for the MCP client of the key.
-    #[cfg_attr(test, ts(as = "Option<ClientFit>", optional))]
     #[serde(default, skip_serializing_if = "ClientFit::is_default")]
     pub client: ClientFit,
     /// Whether a key without `user` shares the caller's conversations, documents and personal accounts. Default: not if
     /// the caller is an administrator.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    #[cfg_attr(test, ts(as = "Option<bool>", optional))]
     pub for_caller: bool,
     /// The user that the key belongs to.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(test, ts(optional))]
     pub user: Option<String>,
     /// Restrictions of the key. Default: none, so that only the access rules apply.
     #[serde(default, skip_serializing_if = "KeyScope::is_everything")]
-    #[cfg_attr(test, ts(as = "Option<KeyScope>", optional))]
     pub scope: KeyScope,
     /// Expiry of the key. Default: never.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(test, ts(optional))]
     pub expires_at: Option<Timestamp>,
 }
 
 /// Request for a new secret of an API key.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export, optional_fields))]
 #[serde(deny_unknown_fields)]
 pub struct KeyRotation {
     /// Time for which the old secret stays valid, in milliseconds; at most 30 days. 0: the old secret and the sessions of
     /// the key end at once. Default: 24 hours.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(test, ts(type = "number"))]
     pub overlap_ms: Option<u64>,
 }
 

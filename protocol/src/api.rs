@@ -38,20 +38,16 @@ pub const WARNING_NAMES_HEADER: &str = "troupe-warning-names";
 
 /// One page of a list.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct Page<T> {
     /// The items of this page.
     pub items: Vec<T>,
     /// Cursor of the next page; absent on the last page.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(test, ts(optional))]
     pub next_cursor: Option<String>,
     /// Number of items on all pages.
-    #[cfg_attr(test, ts(type = "number"))]
     pub total: u64,
     /// Nodes that did not respond. Their items are missing.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    #[cfg_attr(test, ts(optional, as = "Option<Vec<NodeId>>"))]
     pub unanswered: Vec<NodeId>,
 }
 
@@ -118,22 +114,18 @@ pub struct PageQuery {
 
 /// Sign-in with the one-time code of a login link, or with an API key.
 #[derive(Clone, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(deny_unknown_fields)]
 pub struct LoginRequest {
     /// One-time code of a login link.
     #[serde(default)]
-    #[cfg_attr(test, ts(optional))]
     pub code: Option<String>,
     /// API key (`trp_…`).
     #[serde(default)]
-    #[cfg_attr(test, ts(optional))]
     pub key: Option<String>,
 }
 
 /// Ways to sign in besides an API key and a login link.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct LoginOptions {
     /// The URL at which a browser signs in with an account; absent if account sign-in is unavailable.
     pub account_url: Option<String>,
@@ -146,7 +138,6 @@ pub struct LoginOptions {
 
 /// Sign-in with an account of an authorization server.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct AccountSignIn {
     /// URL at which a browser signs in.
     pub url: String,
@@ -156,7 +147,6 @@ pub struct AccountSignIn {
 
 /// The caller's identity and the node.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct Me {
     /// Name of the caller's key.
     pub name: String,
@@ -167,7 +157,6 @@ pub struct Me {
     pub delegation: crate::access::Delegation,
     /// Name of the user behind the key or account, if known.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(test, ts(optional))]
     pub user: Option<String>,
     /// ID of the node.
     pub node_id: NodeId,
@@ -177,20 +166,17 @@ pub struct Me {
     pub version: String,
     /// Address of the cluster for people and clients, without a final slash; absent if the settings contain none.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(test, ts(optional))]
     pub public_url: Option<String>,
     /// Whether Troupe itself signs MCP clients in with OAuth.
     #[serde(default)]
     pub issues_tokens: bool,
     /// Whether the caller's key has restrictions.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    #[cfg_attr(test, ts(as = "Option<bool>", optional))]
     pub is_restricted: bool,
 }
 
 /// Status of a node.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct NodeStatus {
     /// ID of the node.
     pub node_id: NodeId,
@@ -199,7 +185,6 @@ pub struct NodeStatus {
     /// Version of the node.
     pub version: String,
     /// Time since the start, in milliseconds.
-    #[cfg_attr(test, ts(type = "number"))]
     pub uptime_ms: u64,
     /// Whether all parts of the node have started.
     pub ready: bool,
@@ -229,16 +214,13 @@ pub struct NodeStatus {
     /// Number of actors by status.
     pub actors: ActorCounts,
     /// Number of calls to servers that are waiting for a response.
-    #[cfg_attr(test, ts(type = "number"))]
     pub calls_in_flight: u64,
     /// Number of messages that could not be delivered since the start.
-    #[cfg_attr(test, ts(type = "number"))]
     pub dead_letters: u64,
     /// Warnings, most severe first.
     pub warnings: Vec<Warning>,
     /// TLS certificate of the node's port; absent without TLS.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(test, ts(optional))]
     pub certificate: Option<CertificateStatus>,
     /// The first stored records that the node cannot read.
     #[serde(default)]
@@ -250,7 +232,6 @@ pub struct NodeStatus {
 
 /// A TLS certificate.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct CertificateStatus {
     /// Host names and addresses for which the certificate is valid.
     pub names: Vec<String>,
@@ -262,7 +243,6 @@ pub struct CertificateStatus {
 
 /// Status of the cluster.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct ClusterCounts {
     /// Number of nodes in the cluster.
     pub members: u32,
@@ -275,7 +255,6 @@ pub struct ClusterCounts {
 
 /// Number of actors by status.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct ActorCounts {
     /// Number of actors, without those that have stopped permanently.
     pub total: u32,
@@ -293,7 +272,6 @@ pub struct ActorCounts {
 
 /// A tool of an available server.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct ToolListing {
     /// Name of the server.
     pub server: String,
@@ -304,26 +282,22 @@ pub struct ToolListing {
     /// Description of the tool.
     pub description: String,
     /// JSON Schema of the arguments.
-    #[cfg_attr(test, ts(type = "unknown"))]
     #[schema(value_type = Object)]
     pub input_schema: serde_json::Value,
 }
 
 /// A call of one tool.
 #[derive(Debug, Clone, PartialEq, Default, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(deny_unknown_fields)]
 pub struct CallToolRequest {
     /// Arguments according to the tool's input schema.
     #[serde(default)]
-    #[cfg_attr(test, ts(type = "Record<string, unknown>"))]
     #[schema(value_type = Object)]
     pub arguments: serde_json::Map<String, serde_json::Value>,
 }
 
 /// Request to read a resource.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(deny_unknown_fields)]
 pub struct ReadResourceRequest {
     /// URI of the resource, as listed by the server.
@@ -332,7 +306,6 @@ pub struct ReadResourceRequest {
 
 /// Request for a prompt.
 #[derive(Debug, Clone, PartialEq, Default, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(deny_unknown_fields)]
 pub struct GetPromptRequest {
     /// Values of the prompt's arguments, by name.
@@ -342,10 +315,8 @@ pub struct GetPromptRequest {
 
 /// Response of a tool, resource or prompt.
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct CallToolResponse {
     /// MCP result, exactly as returned by the server.
-    #[cfg_attr(test, ts(type = "unknown"))]
     #[schema(value_type = Object)]
     pub result: Box<serde_json::value::RawValue>,
     /// ID of the call's trace.
@@ -370,18 +341,15 @@ pub struct LongCallDetail {
 
 /// Confirmation of a command that interrupts an actor's work.
 #[derive(Debug, Clone, PartialEq, Default, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(deny_unknown_fields)]
 pub struct ActorCommandRequest {
     /// Path of the actor. Required for `restart`, `drain` and `kill`.
     #[serde(default)]
-    #[cfg_attr(test, ts(optional))]
     pub confirm: Option<String>,
 }
 
 /// Result of a command to an actor.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct ActorCommandResponse {
     /// Path of the actor.
     pub path: crate::id::ActorPath,
@@ -393,7 +361,6 @@ pub struct ActorCommandResponse {
 
 /// A new API key. This response is the only one that contains the key itself.
 #[derive(Clone, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct CreatedKey {
     /// Details of the key, as in lists.
     #[serde(flatten)]
@@ -402,24 +369,20 @@ pub struct CreatedKey {
     pub key: String,
     /// Address of the node for the user of the key, without a final slash.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(test, ts(optional))]
     pub url: Option<String>,
 }
 
 /// A one-time link that signs a browser in.
 #[derive(Clone, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct LoginLink {
     /// Address to open in a browser.
     pub url: String,
     /// Validity of the link in milliseconds.
-    #[cfg_attr(test, ts(type = "number"))]
     pub expires_in_ms: u64,
 }
 
 /// New value of a secret. No response ever contains the value.
 #[derive(Clone, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(deny_unknown_fields)]
 pub struct PutSecret {
     /// Value of the secret.
@@ -428,23 +391,19 @@ pub struct PutSecret {
 
 /// A join string for another machine. This response is the only one that contains the string.
 #[derive(Clone, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct Invitation {
     /// Join string for `troupe up --join`. It works once.
     pub join: String,
     /// Validity of the join string in milliseconds.
-    #[cfg_attr(test, ts(type = "number"))]
     pub expires_in_ms: u64,
 }
 
 /// Confirmation of a command that takes work or the vote from a member.
 #[derive(Debug, Clone, PartialEq, Default, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(deny_unknown_fields)]
 pub struct MemberCommandRequest {
     /// Name of the member. Required for `drain` and `demote`.
     #[serde(default)]
-    #[cfg_attr(test, ts(optional))]
     pub confirm: Option<String>,
 }
 
@@ -452,7 +411,6 @@ pub struct MemberCommandRequest {
 #[derive(
     Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema, strum::Display, strum::EnumString,
 )]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "snake_case")]
 #[strum(serialize_all = "snake_case")]
 pub enum MemberCommand {
@@ -473,18 +431,14 @@ pub const BACKUP_KEY_HEADER: &str = "troupe-backup-key";
 
 /// Result of a restore.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct Restored {
     /// Creation time of the backup.
     pub made_at: crate::time::Timestamp,
     /// Number of restored records.
-    #[cfg_attr(test, ts(type = "number"))]
     pub put: u64,
     /// Number of records that were removed, because the backup does not contain them.
-    #[cfg_attr(test, ts(type = "number"))]
     pub removed: u64,
     /// Number of records that were the same as in the backup.
-    #[cfg_attr(test, ts(type = "number"))]
     pub unchanged: u64,
     /// Whether the secrets were restored. Secrets of another cluster require its passphrase or key.
     pub with_secrets: bool,
@@ -493,11 +447,9 @@ pub struct Restored {
     pub secrets_to_set: Vec<SecretName>,
     /// Number of documents in the backup.
     #[serde(default)]
-    #[cfg_attr(test, ts(type = "number"))]
     pub documents: u64,
     /// Number of documents that cannot be read, because the backup does not contain their files.
     #[serde(default)]
-    #[cfg_attr(test, ts(type = "number"))]
     pub documents_without_files: u64,
     /// Servers whose private home folders were replaced by those of the backup.
     #[serde(default)]
@@ -518,7 +470,6 @@ pub struct Restored {
 
 /// A key that was renamed during a restore.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct KeyRenamed {
     /// Name of the key in the backup.
     pub from: String,
@@ -528,7 +479,6 @@ pub struct KeyRenamed {
 
 /// Whether a node can serve requests.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct Readiness {
     /// Whether all parts of the node have started and the node accepts writes.
     pub ready: bool,
@@ -536,7 +486,6 @@ pub struct Readiness {
     pub waiting_for: Vec<String>,
     /// Reason why the node is not ready although all of its parts have started.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(test, ts(optional))]
     pub reason: Option<String>,
 }
 

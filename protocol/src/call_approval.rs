@@ -37,7 +37,6 @@ ulid_id!(
     strum::Display,
     strum::EnumString,
 )]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "snake_case")]
 #[strum(serialize_all = "snake_case")]
 pub enum CallApprovalState {
@@ -51,7 +50,6 @@ pub enum CallApprovalState {
 
 /// Approval of one call with this caller, tool and arguments. The approval is valid for a single use.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct CallApproval {
     /// ID of the approval.
     pub id: ApprovalId,
@@ -61,25 +59,21 @@ pub struct CallApproval {
     pub caller: String,
     /// User behind the principal, if known.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(test, ts(optional))]
     pub user: Option<String>,
     /// The server.
     pub server: ServerName,
     /// Name of the tool at the server.
     pub tool: String,
     /// Arguments of the call, with secrets masked.
-    #[cfg_attr(test, ts(as = "crate::raw_json::RawJson"))]
     #[schema(value_type = Object)]
     pub arguments: Value,
     /// Earlier read of the caller because of which a rule asks. The arguments may contain its data.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(test, ts(optional))]
     pub after: Option<EarlierRead>,
     /// Access rule that requires the approval; one of `requirements` if there are several.
     pub rule: RuleId,
     /// One entry for each access rule that covers the call. The call is approved when all entries are approved.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    #[cfg_attr(test, ts(as = "Option<Vec<ApprovalRequirement>>", optional))]
     pub requirements: Vec<ApprovalRequirement>,
     /// Time of the first attempt to make the call.
     pub asked_at: Timestamp,
@@ -87,21 +81,17 @@ pub struct CallApproval {
     pub expires_at: Timestamp,
     /// User that decided, or the key or webhook if no user did. Commas separate several approvers.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(test, ts(optional))]
     pub decided_by: Option<String>,
     /// Reason that the approver gave.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(test, ts(optional))]
     pub reason: Option<String>,
     /// In lists: whether the user who requests the list may approve or reject the call.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    #[cfg_attr(test, ts(as = "Option<bool>", optional))]
     pub can_decide: bool,
 }
 
 /// The approval that one access rule requires for a call.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct ApprovalRequirement {
     /// The access rule.
     pub rule: RuleId,
@@ -109,11 +99,9 @@ pub struct ApprovalRequirement {
     pub approvers: Vec<RuleApprover>,
     /// Whether a person must approve, in the form of the MCP client or in the web UI.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    #[cfg_attr(test, ts(as = "Option<bool>", optional))]
     pub in_person: bool,
     /// User, key or webhook that has approved the call for this rule.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(test, ts(optional))]
     pub approved_by: Option<String>,
 }
 
@@ -150,13 +138,11 @@ fn each_once(texts: impl Iterator<Item = String>, separator: &str) -> Option<Str
 
 /// Approves or rejects a call.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(deny_unknown_fields)]
 pub struct CallApprovalDecision {
     /// `true` approves the call; `false` rejects it.
     pub approved: bool,
     /// Reason for the decision. The caller sees the reason for a rejection.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(test, ts(optional))]
     pub reason: Option<String>,
 }

@@ -34,7 +34,6 @@ ulid_id!(
     strum::EnumString,
     strum::IntoStaticStr,
 )]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "snake_case")]
 #[strum(serialize_all = "snake_case")]
 pub enum CallRecordOutcome {
@@ -54,14 +53,12 @@ pub enum CallRecordOutcome {
 
 /// One call of a tool, prompt or resource.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct CallRecord {
     /// ID of the record, ordered by time.
     pub id: CallRecordId,
     /// Start time of the call.
     pub at: Timestamp,
     /// Duration of the call in microseconds; 0 if the outcome is unknown.
-    #[cfg_attr(test, ts(type = "number"))]
     pub duration_us: u64,
     /// Node that received the call.
     pub node: NodeId,
@@ -69,12 +66,10 @@ pub struct CallRecord {
     pub principal: String,
     /// User behind the principal, if known.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(test, ts(optional))]
     pub user: Option<String>,
     /// Interface through which the call came: `mcp`, `server` (`/mcp/servers/…`), `virtual/NAME`, `rest`, `chat` (also
     /// questions over the OpenAI-compatible API), or `troupe`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(test, ts(optional))]
     pub via: Option<String>,
     /// The server.
     pub server: String,
@@ -82,60 +77,47 @@ pub struct CallRecord {
     pub method: String,
     /// Name of the tool, prompt or resource at the server.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(test, ts(optional))]
     pub name: Option<String>,
     /// Outcome of the call.
     pub outcome: CallRecordOutcome,
     /// Error code, if Troupe refused the call or the call was lost.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(test, ts(optional))]
     pub code: Option<String>,
     /// ID of the access rule that allowed or denied the call, if any.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(test, ts(optional))]
     pub rule: Option<String>,
     /// ID of the call's trace.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(test, ts(optional))]
     pub correlation_id: Option<CorrelationId>,
     /// Arguments with secrets masked. Only with `call_records.arguments = "full"`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(test, ts(optional, as = "Option<crate::raw_json::RawJson>"))]
     pub arguments: Option<Value>,
     /// Keyed hash of the arguments: equal arguments have equal hashes in one cluster. Only with `call_records.arguments
     /// = "hashed"`, or if the arguments are too long to be recorded.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(test, ts(optional))]
     pub arguments_hash: Option<String>,
     /// User, key or webhook that approved the call, if an access rule required approval.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(test, ts(optional))]
     pub approved_by: Option<String>,
     /// Findings and actions of guards, such as `GUARD: masked 2 email`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    #[cfg_attr(test, ts(as = "Option<Vec<String>>", optional))]
     pub guards: Vec<String>,
     /// Start of the server's error message or of the reason for a lost call, with sensitive data and the call's arguments masked.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(test, ts(optional))]
     pub error: Option<String>,
     /// The node that failed during the call. Unless the outcome is `lost`, the call was repeated.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(test, ts(optional))]
     pub interrupted_by: Option<NodeId>,
     /// What refused the call, or ended it while it ran.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(test, ts(optional))]
     pub decided_by: Option<Decider>,
     /// HTTP status with which the server rejected the call.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(test, ts(optional))]
     pub http_status: Option<u16>,
 }
 
 /// The kind of object that decided a call.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema, strum::Display)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "snake_case")]
 #[strum(serialize_all = "snake_case")]
 pub enum DeciderKind {
@@ -159,7 +141,6 @@ pub enum DeciderKind {
 
 /// What decided a call, as it was at the time of the call.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct Decider {
     /// Kind of the object.
     pub kind: DeciderKind,
@@ -167,7 +148,6 @@ pub struct Decider {
     pub name: String,
     /// ID of the access rule; for an approver, of the rule that required the approval.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(test, ts(optional))]
     pub rule: Option<String>,
     /// The cause as a clause, such as `limit "daily" (60 calls per day) was reached`.
     pub reason: String,
@@ -187,7 +167,6 @@ impl Decider {
 
 /// A recorded call, and why it ended as it did.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct CallExplanation {
     /// The record. Operators get it without users, arguments, rules and addresses of resources.
     pub record: CallRecord,
@@ -195,7 +174,6 @@ pub struct CallExplanation {
     pub sentence: String,
     /// The object that decided, unless it has been removed. Only for administrators and auditors.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(test, ts(optional))]
     pub decider: Option<Decider>,
     /// Name of the node that received the call, or its ID if it has left the cluster.
     pub node_name: String,
@@ -203,7 +181,6 @@ pub struct CallExplanation {
 
 /// Filter for call records. A record must match all given conditions. The newest records come first.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema, IntoParams)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export, optional_fields))]
 #[serde(default, deny_unknown_fields)]
 #[into_params(parameter_in = Query)]
 pub struct CallRecordQuery {
@@ -238,18 +215,15 @@ pub struct CallRecordQuery {
 
 /// A page of call records, newest first.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct CallRecordPage {
     /// The records. The page can have fewer records than the limit, or none, while `next_cursor` shows that there are
     /// more.
     pub items: Vec<CallRecord>,
     /// Cursor of the next page; absent on the last page.
-    #[cfg_attr(test, ts(optional))]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub next_cursor: Option<CallRecordId>,
     /// Nodes that did not respond. Records that only these nodes store are missing.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    #[cfg_attr(test, ts(optional, as = "Option<Vec<NodeId>>"))]
     pub unanswered: Vec<NodeId>,
 }
 

@@ -9,7 +9,6 @@ use crate::observe::HistogramBar;
 
 /// The calls that clients made through a node since it started.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct CallStatistics {
     /// ID of the node.
     pub node: NodeId,
@@ -21,7 +20,6 @@ pub struct CallStatistics {
 
 /// The number of calls of one tool with one outcome.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct CallCount {
     /// The server, or `_other` if the node has counted too many servers.
     pub server: String,
@@ -30,20 +28,17 @@ pub struct CallCount {
     /// Outcome of the calls.
     pub outcome: CallRecordOutcome,
     /// The number of calls.
-    #[cfg_attr(test, ts(type = "number"))]
     pub calls: u64,
 }
 
 /// The durations of the calls of one server with one method.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct CallDurationHistogram {
     /// The server, or `_other`.
     pub server: String,
     /// The MCP method, such as `tools/call`.
     pub method: String,
     /// Number of all calls, including those that took longer than the last bar.
-    #[cfg_attr(test, ts(type = "number"))]
     pub calls: u64,
     /// The histogram, shortest durations first.
     pub bars: Vec<HistogramBar>,

@@ -17,7 +17,6 @@ use crate::time::Timestamp;
 
 /// A message from the user.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(deny_unknown_fields)]
 pub struct UserInput {
     /// The text, at most 32,768 bytes.
@@ -26,16 +25,13 @@ pub struct UserInput {
 
 /// What the client of a message knows and can show.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(default)]
 pub struct ChatClientInfo {
     /// IANA name of the user's time zone, such as `Europe/Berlin`. Default: the zone of the previous message, or of the node.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(test, ts(optional))]
     pub time_zone: Option<String>,
     /// Whether the client shows the forms with which servers ask for input during a call.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
-    #[cfg_attr(test, ts(as = "Option<bool>", optional))]
     pub shows_forms: bool,
 }
 
@@ -62,7 +58,6 @@ impl Scope {
 
 /// A conversation in a list.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct ConversationSummary {
     /// ID of the conversation.
     pub id: ConversationId,
@@ -78,28 +73,23 @@ pub struct ConversationSummary {
     pub turns: u32,
     /// Virtual server whose tools the conversation uses; absent for all tools.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(test, ts(optional))]
     pub virtual_server: Option<ServerName>,
     /// Name of the language model that the conversation uses; absent for the default model.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(test, ts(optional))]
     pub model: Option<String>,
     /// Tools that the user has allowed for this conversation, as `SERVER/TOOL`. Their calls need no approval.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    #[cfg_attr(test, ts(optional, as = "Option<Vec<String>>"))]
     pub allowed_tools: Vec<String>,
 }
 
 /// A conversation that a search found.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct FoundConversation {
     /// The conversation as in the list.
     #[serde(flatten)]
     pub summary: ConversationSummary,
     /// The text around the match, if a question or an answer contains it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(test, ts(optional))]
     pub excerpt: Option<String>,
 }
 
@@ -114,7 +104,6 @@ impl From<ConversationSummary> for FoundConversation {
 
 /// A conversation with its turns.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct Conversation {
     /// The conversation as in the list.
     #[serde(flatten)]
@@ -125,7 +114,6 @@ pub struct Conversation {
 
 /// A question and its answer.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct Turn {
     /// ID of the turn.
     pub id: TurnId,
@@ -137,19 +125,15 @@ pub struct Turn {
     pub question: String,
     /// Turn that this turn replaced, together with all later turns.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(test, ts(optional))]
     pub replaces: Option<TurnId>,
     /// Whether a later turn has replaced this one. It stays in the conversation because its calls may have changed something.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    #[cfg_attr(test, ts(as = "Option<bool>", optional))]
     pub is_replaced: bool,
     /// The client that sent the question.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(test, ts(optional))]
     pub client: Option<ChatClientInfo>,
     /// Documents that are attached to the question.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    #[cfg_attr(test, ts(optional, as = "Option<Vec<Attachment>>"))]
     pub attachments: Vec<Attachment>,
     /// The part of the answer that is already written.
     pub answer: String,
@@ -157,32 +141,26 @@ pub struct Turn {
     pub status: TurnStatus,
     /// Content of the screen, for questions about the screen.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(test, ts(optional))]
     pub screen: Option<Box<ScreenContext>>,
     /// Chosen server and tool, with the reasons. For several calls, the choice of the first one.
     pub route: Option<Route>,
     /// Choices for the further parts of a question that contains several requests.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    #[cfg_attr(test, ts(optional, as = "Option<Vec<Route>>"))]
     pub further_routes: Vec<Route>,
     /// Calls in the order in which they began, including refused calls. Some calls run at the same time.
     pub calls: Vec<ToolCall>,
     /// Calls that wait for approval, while the status is `approval_needed`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(test, ts(optional))]
     pub approval: Option<ApprovalRequest>,
     /// Forms for the tools that match best, best first, if the turn ended without a call. `answer` names these tools,
     /// too, for clients that show only text. A client that shows the forms can leave out all but the first paragraph of
     /// `answer`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    #[cfg_attr(test, ts(optional, as = "Option<Vec<ToolOffer>>"))]
     pub offers: Vec<ToolOffer>,
     /// Tokens and cost of the language model in this turn.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(test, ts(optional))]
     pub usage: Option<Box<ModelUsage>>,
     /// Time from the question to the answer, in milliseconds.
-    #[cfg_attr(test, ts(type = "number | null"))]
     pub duration_ms: Option<u64>,
     /// Error, if the turn failed.
     pub problem: Option<Problem>,
@@ -190,7 +168,6 @@ pub struct Turn {
 
 /// Status of a turn.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize, ToSchema, strum::Display)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "snake_case")]
 #[strum(serialize_all = "snake_case")]
 pub enum TurnStatus {
@@ -221,64 +198,50 @@ impl TurnStatus {
 
 /// A call of a turn.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct ToolCall {
     /// The server.
     pub server: String,
     /// The tool.
     pub tool: String,
     /// Arguments of the call.
-    #[cfg_attr(test, ts(type = "unknown"))]
     pub arguments: Value,
     /// Result of the call (a `CallToolResult`); absent until the call ends.
-    #[cfg_attr(test, ts(type = "unknown"))]
     pub result: Option<Value>,
     /// Whether the call failed, or the tool reported an error.
     pub failed: bool,
     /// Start time of the call; absent if the call was not made, or if an earlier release made it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(test, ts(optional))]
     pub started_at: Option<Timestamp>,
     /// Last progress that the server reported while the call was running.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(test, ts(optional))]
     pub progress: Option<CallProgress>,
     /// Duration of the call in milliseconds; absent until the call ends.
-    #[cfg_attr(test, ts(type = "number | null"))]
     pub duration_ms: Option<u64>,
     /// Part of the question that the call answers. Default: the whole question.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(test, ts(optional))]
     pub question: Option<String>,
     /// Reason why the call has no result.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(test, ts(optional))]
     pub problem: Option<Problem>,
     /// Whether the call was started and may have changed something.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    #[cfg_attr(test, ts(as = "Option<bool>", optional))]
     pub may_change: bool,
     /// Position in `calls` of the script that made this call. Calls of a script that only read are not listed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(test, ts(optional))]
     pub script: Option<u32>,
     /// Images and files of the result, as documents of the conversation.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    #[cfg_attr(test, ts(optional, as = "Option<Vec<Attachment>>"))]
     pub files: Vec<Attachment>,
     /// The result as a table, if it has rows.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(test, ts(optional))]
     pub table: Option<ResultTable>,
     /// Form with which the server asks for input, until the user has replied.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(test, ts(optional))]
     pub form: Option<CallForm>,
 }
 
 /// A result that has rows. `/api/v1/results/{name}/rows` returns them.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct ResultTable {
     /// Name of the result.
     pub name: String,
@@ -288,12 +251,10 @@ pub struct ResultTable {
 
 /// Rows of a result.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct ResultRows {
     /// Names of the columns.
     pub columns: Vec<String>,
     /// Cells of each row: texts, numbers or `null`.
-    #[cfg_attr(test, ts(type = "Array<Array<string | number | null>>"))]
     pub rows: Vec<Vec<Value>>,
     /// Whether the result has further rows.
     pub truncated: bool,
@@ -301,7 +262,6 @@ pub struct ResultRows {
 
 /// A server's request for input during a call (an MCP elicitation).
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct CallForm {
     /// ID of the form. Send it with the reply.
     pub id: String,
@@ -311,11 +271,9 @@ pub struct CallForm {
     pub message: String,
     /// JSON Schema of the fields; absent if the server asks the user to open `url`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(test, ts(optional, type = "unknown"))]
     pub schema: Option<Value>,
     /// Page that the server asks the user to open.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(test, ts(optional))]
     pub url: Option<String>,
 }
 
@@ -328,18 +286,15 @@ impl ToolCall {
 
 /// A proposed call.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct ProposedCall {
     /// The server.
     pub server: String,
     /// The tool.
     pub tool: String,
     /// Arguments of the call.
-    #[cfg_attr(test, ts(type = "unknown"))]
     pub arguments: Value,
     /// Part of the question that the call answers. Default: the whole question.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(test, ts(optional))]
     pub question: Option<String>,
     /// Whether the tool declares that repeating a call has no further effect.
     pub safe_to_repeat: bool,
@@ -347,37 +302,29 @@ pub struct ProposedCall {
     pub needs_approval: bool,
     /// Whether the call may change something. Such calls and the calls proposed with them run in order.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    #[cfg_attr(test, ts(as = "Option<bool>", optional))]
     pub may_change: bool,
     /// The text that the call replaces.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(test, ts(optional))]
     pub replaces: Option<ReplacedText>,
     /// Whether a script makes the call.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    #[cfg_attr(test, ts(as = "Option<bool>", optional))]
     pub in_script: bool,
     /// Whether the call may repeat a change: its tool was called for a replaced turn, or an equal call has an unknown outcome.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    #[cfg_attr(test, ts(as = "Option<bool>", optional))]
     pub may_repeat: bool,
     /// Whether an access rule requires an approval of each call, so that `allowed_tools` does not apply.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    #[cfg_attr(test, ts(as = "Option<bool>", optional))]
     pub is_asked_each_time: bool,
     /// Earlier read of the conversation because of which a rule asks. The arguments may contain its data.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(test, ts(optional))]
     pub after: Option<EarlierRead>,
     /// Whether the call requires approval because its arguments have a URL that the user did not type.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    #[cfg_attr(test, ts(as = "Option<bool>", optional))]
     pub has_untyped_url: bool,
 }
 
 /// The text of a file that a call replaces as a whole.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct ReplacedText {
     /// Name of the file.
     pub file: String,
@@ -389,7 +336,6 @@ pub struct ReplacedText {
 
 /// Calls that wait for the user's approval. The user can also reply with "yes" or "no" as the next message.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct ApprovalRequest {
     /// Proposed calls. None of them is made before the approval.
     pub calls: Vec<ProposedCall>,
@@ -410,7 +356,6 @@ pub struct ApprovalRequest {
 /// where there is one. To run the tool, it sends a message with the text `SERVER/TOOL {"argument": "value"}` to the same
 /// conversation, for example `time/get_current_time {"timezone": "Asia/Tokyo"}`. Running an offered form approves its call.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct ToolOffer {
     /// The server.
     pub server: String,
@@ -419,10 +364,8 @@ pub struct ToolOffer {
     /// Short description of the tool.
     pub title: String,
     /// JSON Schema of the arguments. A very large schema is reduced to the required properties.
-    #[cfg_attr(test, ts(type = "unknown"))]
     pub input_schema: Value,
     /// Values from the question, by argument.
-    #[cfg_attr(test, ts(type = "unknown"))]
     pub arguments: Value,
     /// Names of the required arguments that have no value yet.
     pub missing: Vec<String>,
@@ -441,7 +384,6 @@ impl ToolOffer {
 
 /// An event of a conversation. Clients receive the events in order.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(tag = "event", rename_all = "snake_case")]
 pub enum ConversationEvent {
     /// A turn began.
@@ -479,7 +421,6 @@ pub enum ConversationEvent {
 
 /// The answer to a question over the API or the command line.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct AskAnswer {
     /// ID of the conversation. Send it with a follow-up question.
     pub conversation_id: ConversationId,

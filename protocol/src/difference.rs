@@ -8,7 +8,6 @@ use utoipa::ToSchema;
 
 /// A change of one field.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct FieldChange {
     /// Path of the field, such as `env.TZ`.
     pub field: String,

@@ -81,7 +81,6 @@ travels_as_string!(CollectionName);
 
 /// The processing state of a document.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize, ToSchema, strum::Display)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "snake_case")]
 #[strum(serialize_all = "snake_case")]
 pub enum DocumentStatus {
@@ -104,7 +103,6 @@ impl DocumentStatus {
 
 /// An uploaded document.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct Document {
     /// ID of the document.
     pub id: DocumentId,
@@ -112,14 +110,12 @@ pub struct Document {
     pub name: String,
     /// Path in the collection, such as `2024/report.pdf`; absent if the upload gave none.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(test, ts(optional))]
     pub path: Option<String>,
     /// Number of the version, from 1. An upload to the same path is the next version, and has its own ID.
     #[serde(default = "first_version")]
     pub version: u32,
     /// ID of the present version; absent if this is the present version.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(test, ts(optional))]
     pub replaced_by: Option<DocumentId>,
     /// SHA-256 hash of the file, in hexadecimal.
     #[serde(default)]
@@ -127,7 +123,6 @@ pub struct Document {
     /// Media type, such as `application/pdf`.
     pub media_type: String,
     /// Size in bytes.
-    #[cfg_attr(test, ts(type = "number"))]
     pub size_bytes: u64,
     /// Collection that contains the document.
     pub collection: CollectionName,
@@ -135,7 +130,6 @@ pub struct Document {
     pub owner: String,
     /// Name of the user who uploaded the document; absent if the key belongs to no user.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(test, ts(optional))]
     pub user: Option<String>,
     /// Time of the upload.
     pub created_at: Timestamp,
@@ -145,21 +139,17 @@ pub struct Document {
     pub progress: f32,
     /// Number of pages, slides or sheets; absent for documents without any.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(test, ts(optional))]
     pub pages: Option<u32>,
     /// Number of passages; 0 until the document is indexed.
     pub passages: u32,
     /// Encoding in which a text file was read, such as `windows-1252`. Troupe guesses it, unless the upload names it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(test, ts(optional))]
     pub encoding: Option<String>,
     /// Sentences about the parts of the file that were not read, and about faults in the file.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    #[cfg_attr(test, ts(as = "Option<Vec<String>>", optional))]
     pub notes: Vec<String>,
     /// Reason why the document cannot be read.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(test, ts(optional))]
     pub problem: Option<Problem>,
 }
 
@@ -169,7 +159,6 @@ fn first_version() -> u32 {
 
 /// A passage of a document.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct Passage {
     /// ID of the document.
     pub document_id: DocumentId,
@@ -177,11 +166,9 @@ pub struct Passage {
     pub number: u32,
     /// Number of the page, slide or sheet that contains the passage, from 1.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(test, ts(optional))]
     pub page: Option<u32>,
     /// Headings above the passage, outermost first, such as `Terms › Notice`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(test, ts(optional))]
     pub heading: Option<String>,
     /// Start of the passage in the document's text, in bytes.
     pub start: u32,
@@ -193,7 +180,6 @@ pub struct Passage {
 
 /// A passage in the result of a search.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct FoundPassage {
     /// The passage.
     #[serde(flatten)]
@@ -204,13 +190,11 @@ pub struct FoundPassage {
     pub score: f32,
     /// Words of the query that the passage is about because its document begins with them, such as the customer of a contract.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(test, ts(optional))]
     pub subject: Option<String>,
 }
 
 /// A document that is attached to a question.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct Attachment {
     /// ID of the document.
     pub id: DocumentId,
@@ -222,7 +206,6 @@ pub struct Attachment {
 
 /// Documents, latest first.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct DocumentList {
     /// The documents.
     pub documents: Vec<Document>,
@@ -230,7 +213,6 @@ pub struct DocumentList {
 
 /// Passages of one document in order.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct PassageList {
     /// The passages.
     pub passages: Vec<Passage>,
@@ -238,7 +220,6 @@ pub struct PassageList {
 
 /// Results of a search, best first.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct FoundPassages {
     /// The passages.
     pub passages: Vec<FoundPassage>,
@@ -246,7 +227,6 @@ pub struct FoundPassages {
 
 /// An image that looks similar to a given image.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct SimilarPicture {
     /// The image.
     pub document: Document,
@@ -257,7 +237,6 @@ pub struct SimilarPicture {
 
 /// Similar images, most similar first.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct SimilarPictures {
     /// The images.
     pub pictures: Vec<SimilarPicture>,
@@ -265,7 +244,6 @@ pub struct SimilarPictures {
 
 /// A collection that the caller can search.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct Collection {
     /// Name of the collection.
     pub name: CollectionName,
@@ -273,7 +251,6 @@ pub struct Collection {
     pub owner: String,
     /// Name of the user who owns the collection; absent if the key belongs to no user.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(test, ts(optional))]
     pub user: Option<String>,
     /// Whether all users can search the collection: `everyone` is among its readers or writers.
     pub shared: bool,
@@ -297,7 +274,6 @@ pub struct Collection {
 
 /// Collections, by name.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct CollectionList {
     /// The collections.
     pub collections: Vec<Collection>,
@@ -306,24 +282,19 @@ pub struct CollectionList {
 /// Changes who can read and write a collection. A caller is `everyone`, `user:NAME`, `group:NAME`, `key:NAME` or
 /// `role:ROLE`, and has one right: a new right replaces the former one.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(deny_unknown_fields)]
 pub struct CollectionPatch {
     /// Whether all users can search the collection. The rights of other callers stay.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(test, ts(optional))]
     pub shared: Option<bool>,
     /// Callers who can search the collection from now on.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    #[cfg_attr(test, ts(as = "Option<Vec<String>>", optional))]
     pub add_readers: Vec<String>,
     /// Callers who can also add, replace and remove documents from now on.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    #[cfg_attr(test, ts(as = "Option<Vec<String>>", optional))]
     pub add_writers: Vec<String>,
     /// Callers who lose their right. The change fails if one of them has none.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    #[cfg_attr(test, ts(as = "Option<Vec<String>>", optional))]
     pub remove: Vec<String>,
 }
 

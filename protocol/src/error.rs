@@ -643,7 +643,6 @@ pub trait Coded: Error {
 
 /// An error response of the API (`application/problem+json`, RFC 9457).
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema, thiserror::Error)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[error("{code}: {detail}")]
 pub struct Problem {
     /// Address of the explanation, such as `/errors/T1001`.

@@ -18,7 +18,6 @@ const SHARED_STEPS_BYTES_MAX: usize = 32 * 1024;
 
 /// A step of a turn.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct FlowEvent {
     /// ID of the request's trace.
     pub correlation_id: CorrelationId,
@@ -35,7 +34,6 @@ pub struct FlowEvent {
 
 /// Steps of a turn.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema, strum::IntoStaticStr)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(tag = "event")]
 pub enum FlowStep {
     /// Troupe received a question. Spoken questions arrive as text.
@@ -44,11 +42,9 @@ pub enum FlowStep {
         text: String,
         /// Turn that the question replaces, together with all later turns.
         #[serde(default, skip_serializing_if = "Option::is_none")]
-        #[cfg_attr(test, ts(optional))]
         replaces: Option<TurnId>,
         /// The client that sent the question.
         #[serde(default, skip_serializing_if = "Option::is_none")]
-        #[cfg_attr(test, ts(optional))]
         client: Option<ChatClientInfo>,
     },
     /// Documents are attached to the question.
@@ -61,7 +57,6 @@ pub enum FlowStep {
         /// Requested parts: `text`, `tree`, `frame` or `ocr`.
         want: Vec<String>,
         /// Maximum age of the capture in milliseconds.
-        #[cfg_attr(test, ts(type = "number"))]
         max_age_ms: u64,
     },
     /// The screen was captured.
@@ -82,15 +77,12 @@ pub enum FlowStep {
         /// The part of the answer that the model has already written.
         text: String,
         /// Number of tokens of the request to the model and its reply.
-        #[cfg_attr(test, ts(type = "number"))]
         tokens: u64,
         /// The model, its tokens by kind, and their cost.
         #[serde(default, skip_serializing_if = "Option::is_none")]
-        #[cfg_attr(test, ts(optional))]
         usage: Option<Box<ModelUsage>>,
         /// Limits that applied to the request. The answer ends with these notes.
         #[serde(default, skip_serializing_if = "Vec::is_empty")]
-        #[cfg_attr(test, ts(optional, as = "Option<Vec<String>>"))]
         notes: Vec<String>,
     },
     /// Calls may change something and require the user's approval.
@@ -116,25 +108,20 @@ pub enum FlowStep {
         /// The tool.
         tool: String,
         /// Arguments of the call.
-        #[cfg_attr(test, ts(type = "unknown"))]
         arguments: Value,
         /// Whether the tool declares that repeating a call has no further effect.
         safe_to_repeat: bool,
         /// Part of the question that the call answers. Default: the whole question.
         #[serde(default, skip_serializing_if = "Option::is_none")]
-        #[cfg_attr(test, ts(optional))]
         question: Option<String>,
         /// Whether the call starts only after all earlier calls have succeeded.
         #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-        #[cfg_attr(test, ts(as = "Option<bool>", optional))]
         in_turn: bool,
         /// Whether the call may change something. Default: the opposite of `safe_to_repeat`.
         #[serde(default, skip_serializing_if = "Option::is_none")]
-        #[cfg_attr(test, ts(optional))]
         may_change: Option<bool>,
         /// Whether a script makes the call.
         #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-        #[cfg_attr(test, ts(as = "Option<bool>", optional))]
         in_script: bool,
     },
     /// The tool returned a result.
@@ -143,18 +130,14 @@ pub enum FlowStep {
         #[serde(default)]
         call: u32,
         /// Result exactly as returned by the server (a `CallToolResult`).
-        #[cfg_attr(test, ts(type = "unknown"))]
         result: Value,
         /// Duration of the call in milliseconds.
-        #[cfg_attr(test, ts(type = "number"))]
         duration_ms: u64,
         /// Images and files of the result, as documents of the conversation.
         #[serde(default, skip_serializing_if = "Vec::is_empty")]
-        #[cfg_attr(test, ts(optional, as = "Option<Vec<Attachment>>"))]
         files: Vec<Attachment>,
         /// The result as a table, if it has rows.
         #[serde(default, skip_serializing_if = "Option::is_none")]
-        #[cfg_attr(test, ts(optional))]
         table: Option<ResultTable>,
     },
     /// The call failed.
@@ -179,7 +162,6 @@ pub enum FlowStep {
         problem: Option<Problem>,
         /// Forms for the tools that match best.
         #[serde(default, skip_serializing_if = "Vec::is_empty")]
-        #[cfg_attr(test, ts(optional, as = "Option<Vec<ToolOffer>>"))]
         offers: Vec<ToolOffer>,
     },
 }

@@ -15,42 +15,33 @@ use crate::time::Timestamp;
 /// `hold_changed_tools` says what the guard does.
 /// Unknown fields are rejected.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export, optional_fields))]
 pub struct GuardDefinition {
     /// Names of servers; `*` stands for any characters. Default: all servers.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    #[cfg_attr(test, ts(as = "Option<Vec<String>>"))]
     pub servers: Vec<String>,
     /// Names of tools; `*` stands for any characters. Default: all tools, resources and prompts.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    #[cfg_attr(test, ts(as = "Option<Vec<String>>"))]
     pub tools: Vec<String>,
     /// Parts of calls that the guard checks. Default: arguments and results.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    #[cfg_attr(test, ts(as = "Option<Vec<GuardPlace>>"))]
     pub places: Vec<GuardPlace>,
     /// Kinds of sensitive data that the guard finds.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    #[cfg_attr(test, ts(as = "Option<Vec<SensitiveData>>"))]
     pub find: Vec<SensitiveData>,
     /// Action for data that `find` finds. Default: mask.
     #[serde(default, skip_serializing_if = "GuardAction::is_mask")]
-    #[cfg_attr(test, ts(as = "Option<GuardAction>"))]
     pub action: GuardAction,
     /// Webhook that receives calls, and can change or refuse them.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub webhook: Option<GuardWebhook>,
     /// Replace results of tools above this size with their beginning and a link.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(test, ts(type = "number"))]
     pub keep_results_over_bytes: Option<u64>,
     /// Hide and refuse tools whose definition has changed, until an administrator accepts the new definition.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    #[cfg_attr(test, ts(as = "Option<bool>"))]
     pub hold_changed_tools: bool,
     /// With `hold_changed_tools`: also hold the tools that a server adds or renames after its first list.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    #[cfg_attr(test, ts(as = "Option<bool>", optional))]
     pub hold_new_tools: bool,
 }
 
@@ -68,7 +59,6 @@ pub struct GuardDefinition {
     strum::Display,
     strum::EnumString,
 )]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "snake_case")]
 #[strum(serialize_all = "snake_case")]
 pub enum GuardPlace {
@@ -97,7 +87,6 @@ pub enum GuardPlace {
     strum::EnumString,
     strum::VariantArray,
 )]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "snake_case")]
 #[strum(serialize_all = "snake_case")]
 pub enum SensitiveData {
@@ -126,7 +115,6 @@ pub enum SensitiveData {
     strum::Display,
     strum::EnumString,
 )]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "snake_case")]
 #[strum(serialize_all = "snake_case")]
 pub enum GuardAction {
@@ -147,7 +135,6 @@ impl GuardAction {
 
 /// A webhook that receives calls.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export, optional_fields))]
 pub struct GuardWebhook {
     /// URL to which calls are sent (`POST`).
     pub url: String,
@@ -159,13 +146,11 @@ pub struct GuardWebhook {
     pub timeout_ms: Option<u32>,
     /// Handling of calls when the webhook does not respond. Default: refuse.
     #[serde(default, skip_serializing_if = "WhenUnavailable::is_refuse")]
-    #[cfg_attr(test, ts(as = "Option<WhenUnavailable>"))]
     pub when_unavailable: WhenUnavailable,
 }
 
 /// A guard in lists.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct Guard {
     /// Unique name of the guard.
     pub name: String,
@@ -179,18 +164,15 @@ pub struct Guard {
 
 /// A tool whose definition has changed since it was accepted.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct ToolChange {
     /// The server.
     pub server: ServerName,
     /// The tool, by its name at the server.
     pub tool: String,
     /// The accepted definition: title, description, schemas and annotations. Empty for a new tool.
-    #[cfg_attr(test, ts(as = "crate::raw_json::RawJson"))]
     #[schema(value_type = Object)]
     pub accepted: Value,
     /// The changed definition, which is not accepted yet.
-    #[cfg_attr(test, ts(as = "crate::raw_json::RawJson"))]
     #[schema(value_type = Object)]
     pub changed: Value,
     /// Digest of the new definition. Send it to accept the definition.
@@ -201,7 +183,6 @@ pub struct ToolChange {
 
 /// Request to accept the changed definition of a tool.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(deny_unknown_fields)]
 pub struct ToolAcceptance {
     /// `digest` of the definition to accept. The request fails if the definition has changed again.

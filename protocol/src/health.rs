@@ -27,7 +27,6 @@ use crate::upstream::StartProgress;
     strum::IntoStaticStr,
     strum::EnumString,
 )]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "snake_case")]
 #[strum(serialize_all = "snake_case")]
 pub enum HealthStatus {
@@ -56,7 +55,6 @@ pub const FAILURES_TO_OFFLINE: u32 = 3;
 
 /// The health of a server.
 #[derive(Debug, Clone, PartialEq, Default, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct HealthReport {
     /// Status of the server.
     pub status: HealthStatus,
@@ -79,18 +77,15 @@ pub struct HealthReport {
     /// PATH in which a missing command was searched. Only for other nodes; administrators see it as a part of
     /// `last_error`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(test, ts(skip))]
     #[schema(ignore)]
     pub search_path: Option<String>,
     /// Detected transport, if it differs from the registered one. Only for other nodes; people see it as the
     /// `transport` of the server.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(test, ts(skip))]
     #[schema(ignore)]
     pub transport: Option<String>,
     /// Progress of the server's start; absent after the start.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(test, ts(optional))]
     pub starting: Option<StartProgress>,
     /// Number of consecutive failed health checks.
     pub failures_in_a_row: u32,
@@ -106,12 +101,10 @@ pub struct HealthReport {
     pub tools_count: Option<u32>,
     /// Names of the tools in lower case, separated by line breaks, for searches.
     #[serde(skip)]
-    #[cfg_attr(test, ts(skip))]
     #[schema(ignore)]
     pub tool_names: std::sync::Arc<str>,
     /// When this node saw the end of the last [outage](Self::has_outage).
     #[serde(skip)]
-    #[cfg_attr(test, ts(skip))]
     #[schema(ignore)]
     pub outage_ended_at: Option<Timestamp>,
 }
@@ -127,7 +120,6 @@ impl HealthReport {
 
 /// The health of a server in the last 24 hours.
 #[derive(Debug, Clone, PartialEq, Default, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct HealthHistory {
     /// Latest health checks, oldest first; at most 360.
     pub latency: Vec<LatencyPoint>,
@@ -137,7 +129,6 @@ pub struct HealthHistory {
 
 /// The latency of one health check.
 #[derive(Debug, Clone, Copy, PartialEq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct LatencyPoint {
     /// Time of the health check.
     pub at: Timestamp,
@@ -147,7 +138,6 @@ pub struct LatencyPoint {
 
 /// The health of a server in a period of five minutes.
 #[derive(Debug, Clone, Copy, PartialEq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct UptimeSlot {
     /// Start of the period.
     pub at: Timestamp,
@@ -165,7 +155,6 @@ pub struct UptimeSlot {
 
 /// A change in the health of a server.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct HealthEvent {
     /// Name of the server.
     pub name: ServerName,
@@ -177,7 +166,6 @@ pub struct HealthEvent {
 
 /// Result of a connection test.
 #[derive(Debug, Clone, PartialEq, Default, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct TestReport {
     /// Whether the connection succeeded and the server responded.
     pub ok: bool,
@@ -199,6 +187,5 @@ pub struct TestReport {
     pub log_tail: Vec<String>,
     /// Permissions for the paths and URLs of a command that its sandbox lacks.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(test, ts(optional))]
     pub proposed_permissions: Option<crate::sandbox::Sandbox>,
 }

@@ -163,7 +163,6 @@ travels_as_string!(SpanId);
 #[derive(
     Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize, utoipa::ToSchema,
 )]
-#[cfg_attr(test, derive(ts_rs::TS), ts(as = "u32"))]
 #[serde(transparent)]
 pub struct ActorId(pub u64);
 
@@ -264,18 +263,6 @@ macro_rules! travels_as_string {
         }
 
         impl utoipa::ToSchema for $name {}
-
-        #[cfg(test)]
-        impl ts_rs::TS for $name {
-            type WithoutGenerics = Self;
-            type OptionInnerType = Self;
-            fn name(_: &ts_rs::Config) -> String {
-                "string".to_owned()
-            }
-            fn inline(config: &ts_rs::Config) -> String {
-                <Self as ts_rs::TS>::name(config)
-            }
-        }
     };
 }
 pub(crate) use travels_as_string;

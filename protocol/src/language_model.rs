@@ -11,34 +11,27 @@ use crate::known_fields::stated;
 
 /// The connected language models, and services that offer others.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct LanguageModelStatus {
     /// Default model; absent if the phrasebook answers questions.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(test, ts(optional))]
     pub connected: Option<LanguageModel>,
     /// Reason why the default model cannot be used at the moment.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(test, ts(optional))]
     pub problem: Option<String>,
     /// Advice for better or faster answers.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(test, ts(optional))]
     pub advice: Option<String>,
     /// All connected models, the default first.
     #[serde(default)]
     pub models: Vec<LanguageModel>,
     /// Name of the model that answers when another model fails.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(test, ts(optional))]
     pub fallback: Option<String>,
     /// The administrator's instructions for all conversations.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(test, ts(optional))]
     pub instructions: Option<String>,
     /// Model that is being tested, or the last model that could not be connected.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(test, ts(optional))]
     pub trial: Option<LanguageModelTrial>,
     /// Services with a known URL.
     pub providers: Vec<LanguageModelProvider>,
@@ -46,23 +39,19 @@ pub struct LanguageModelStatus {
 
 /// A test of a language model before it is connected. Large models take minutes to load.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct LanguageModelTrial {
     /// Base URL of the endpoint.
     pub url: String,
     /// Name of the model, once it is known.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(test, ts(optional))]
     pub model: Option<String>,
     /// Reason why the model was not connected; absent during the test.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(test, ts(optional))]
     pub problem: Option<Problem>,
 }
 
 /// A connected language model.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct LanguageModel {
     /// Name by which people choose the model.
     #[serde(default)]
@@ -75,55 +64,44 @@ pub struct LanguageModel {
     pub has_key: bool,
     /// Name of the secret from which the API key is read, if the model refers to one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(test, ts(optional, type = "string"))]
     pub api_key_secret: Option<SecretName>,
     /// Names of the further headers of each request.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    #[cfg_attr(test, ts(optional, as = "Option<Vec<String>>"))]
     pub header_names: Vec<String>,
     /// Whether `router.planner_url` in the node's configuration file sets the model. This model is the default on
     /// that node.
     pub is_from_file: bool,
     /// Context length in tokens, if it is known.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(test, ts(optional))]
     pub context_tokens: Option<u32>,
     /// Context length that an administrator has set in place of the reported one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(test, ts(optional))]
     pub context_override: Option<u32>,
     /// API that an administrator has chosen.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(test, ts(optional))]
     pub api: Option<ModelApi>,
     /// Members that are added to each request.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(test, ts(optional, type = "Record<string, unknown>"))]
     #[schema(value_type = Option<Object>)]
     pub extra: Option<serde_json::Map<String, serde_json::Value>>,
     /// Prices of the model's tokens.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(test, ts(optional))]
     pub prices: Option<ModelPrices>,
     /// Reason why the model cannot be used at the moment, or why its last request failed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(test, ts(optional))]
     pub problem: Option<String>,
     /// Advice for better or faster answers.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(test, ts(optional))]
     pub advice: Option<String>,
 }
 
 /// Prices of a million tokens, in any currency.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct ModelPrices {
     /// Price of input tokens.
     pub input: f64,
     /// Price of input tokens that the provider reads from its prompt cache. Default: `input`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(test, ts(optional))]
     pub cached_input: Option<f64>,
     /// Price of output tokens, including reasoning.
     pub output: f64,
@@ -131,7 +109,6 @@ pub struct ModelPrices {
 
 /// A language model that a conversation can use.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct ModelChoice {
     /// Name of the model.
     pub name: String,
@@ -141,21 +118,17 @@ pub struct ModelChoice {
 
 /// Changes to the settings of all language models. Absent fields keep their values.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(deny_unknown_fields)]
 pub struct LanguageModelPatch {
     /// Name of the model that answers unless another model is chosen.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(test, ts(optional))]
     pub default: Option<String>,
     /// Name of the model that answers when another model fails; `null` for none.
     #[serde(default, deserialize_with = "stated", skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(test, ts(optional, type = "string | null"))]
     #[schema(value_type = Option<String>)]
     pub fallback: Option<Option<String>>,
     /// Instructions for all conversations, at most 32,768 bytes. An empty text removes the instructions.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(test, ts(optional))]
     pub instructions: Option<String>,
 }
 
@@ -173,7 +146,6 @@ pub struct LanguageModelPatch {
     strum::EnumString,
     strum::VariantNames,
 )]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "snake_case")]
 #[strum(serialize_all = "snake_case")]
 pub enum ModelApi {
@@ -189,18 +161,14 @@ pub enum ModelApi {
 
 /// Tokens and cost of requests to a language model.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct ModelUsage {
     /// Name of the model that answered last.
     pub model: String,
     /// Tokens that were sent, including cached ones.
-    #[cfg_attr(test, ts(type = "number"))]
     pub input_tokens: u64,
     /// Input tokens that the provider read from its prompt cache.
-    #[cfg_attr(test, ts(type = "number"))]
     pub cached_input_tokens: u64,
     /// Tokens that the model wrote, including its reasoning.
-    #[cfg_attr(test, ts(type = "number"))]
     pub output_tokens: u64,
     /// Cost in the currency of the model's prices; 0 without prices.
     pub cost: f64,
@@ -228,7 +196,6 @@ impl ModelUsage {
 
 /// A service that offers language models.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct LanguageModelProvider {
     /// Short name, such as `openai`.
     pub name: String,
@@ -240,48 +207,38 @@ pub struct LanguageModelProvider {
 
 /// Request to connect a language model.
 #[derive(Clone, PartialEq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(deny_unknown_fields)]
 pub struct ConnectLanguageModel {
     /// Base URL of an OpenAI-compatible endpoint, or the short name of a provider.
     pub url: String,
     /// Name of the model. It may be left out if the endpoint offers a single model.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(test, ts(optional))]
     pub model: Option<String>,
     /// Name by which people choose the model. Default: `model`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(test, ts(optional))]
     pub name: Option<String>,
     /// API key. If it is left out, the key stored for the same URL is used.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(test, ts(optional))]
     pub api_key: Option<String>,
     /// In place of `api_key`: name of a secret that is read for each request, such as `vertex:token`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(test, ts(optional, type = "string"))]
     pub api_key_secret: Option<SecretName>,
     /// Further headers of each request. Each value refers to a secret, such as `Bearer ${secret:NAME}`. If the field is
     /// left out, the headers stored for the same URL are used.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(test, ts(optional, type = "Record<string, string>"))]
     pub headers: Option<BTreeMap<String, ClearText>>,
     /// API of the endpoint. Default: that of the provider at `url`, otherwise `chat_completions`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(test, ts(optional))]
     pub api: Option<ModelApi>,
     /// Members that are added to each request, such as `{"reasoning_effort": "low"}`. `null` removes a member.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(test, ts(optional, type = "Record<string, unknown>"))]
     #[schema(value_type = Option<Object>)]
     pub extra: Option<serde_json::Map<String, serde_json::Value>>,
     /// Prices of the model's tokens. Default: the model is free.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(test, ts(optional))]
     pub prices: Option<ModelPrices>,
     /// Context length in tokens. Default: the length that the endpoint reports.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(test, ts(optional))]
     pub context_override: Option<u32>,
 }
 
@@ -297,7 +254,6 @@ impl std::fmt::Debug for ConnectLanguageModel {
 
 /// A model server on the node's machine.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct LocalModelServer {
     /// Program that uses this port by default, such as `Ollama`.
     pub program: String,

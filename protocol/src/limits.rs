@@ -13,11 +13,9 @@ use crate::time::Timestamp;
 /// `model_cost` says what is limited. Every condition (`user`, `group`, `key`, `server`, `tool`, `model`) must match for a
 /// call to count. Unknown fields are rejected.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export, optional_fields))]
 pub struct LimitDefinition {
     /// Maximum number of calls within any period of the length `per`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(test, ts(type = "number"))]
     pub calls: Option<u64>,
     /// Maximum number of calls that run at the same time.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -27,7 +25,6 @@ pub struct LimitDefinition {
     pub cost: Option<f64>,
     /// Maximum number of input and output tokens of language models within any period of the length `per`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(test, ts(type = "number"))]
     pub tokens: Option<u64>,
     /// Budget for language models: maximum cost at the models' prices within any period of the length `per`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -38,7 +35,6 @@ pub struct LimitDefinition {
     /// Prices of one call by tool, for `cost`. Write tools as `SERVER__TOOL`; `*` stands for any characters. An exact
     /// name takes precedence over patterns, and a longer pattern over a shorter one. Other tools are free.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
-    #[cfg_attr(test, ts(as = "Option<BTreeMap<String, f64>>"))]
     pub prices: BTreeMap<String, f64>,
     /// Count only calls of this user.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -60,12 +56,10 @@ pub struct LimitDefinition {
     pub model: Option<String>,
     /// Whether all matching calls count together, or the calls of each user or API key count separately.
     #[serde(default, skip_serializing_if = "LimitShare::is_together")]
-    #[cfg_attr(test, ts(as = "Option<LimitShare>"))]
     pub each: LimitShare,
     /// Handling of calls when the limit cannot be checked, because the node has no connection to a majority of the
     /// voters.
     #[serde(default, skip_serializing_if = "WhenUnavailable::is_refuse")]
-    #[cfg_attr(test, ts(as = "Option<WhenUnavailable>"))]
     pub when_unavailable: WhenUnavailable,
 }
 
@@ -83,7 +77,6 @@ pub struct LimitDefinition {
     strum::Display,
     strum::EnumString,
 )]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "snake_case")]
 #[strum(serialize_all = "snake_case")]
 pub enum LimitPeriod {
@@ -127,7 +120,6 @@ impl LimitPeriod {
     strum::Display,
     strum::EnumString,
 )]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "snake_case")]
 #[strum(serialize_all = "snake_case")]
 pub enum LimitShare {
@@ -161,7 +153,6 @@ impl LimitShare {
     strum::Display,
     strum::EnumString,
 )]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "snake_case")]
 #[strum(serialize_all = "snake_case")]
 pub enum WhenUnavailable {
@@ -180,7 +171,6 @@ impl WhenUnavailable {
 
 /// A limit in lists.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct Limit {
     /// Unique name of the limit.
     pub name: String,
@@ -194,23 +184,19 @@ pub struct Limit {
 
 /// The used part of a limit.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct LimitUsage {
     /// Calls, tokens or cost that count at the moment.
     pub amount: f64,
     /// User or API key with the highest use, if calls are counted separately.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(test, ts(optional))]
     pub subject: Option<String>,
 }
 
 /// A limit with its usage.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct ListedLimit {
     /// Used part of the limit; absent if unknown, as for limits per second.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(test, ts(optional))]
     pub usage: Option<LimitUsage>,
     /// The limit.
     #[serde(flatten)]
@@ -219,7 +205,6 @@ pub struct ListedLimit {
 
 /// A limit that applies to a caller, with the part that is used and left.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export, optional_fields))]
 pub struct CallerLimit {
     /// Name of the limit.
     pub name: String,

@@ -10,7 +10,6 @@ use crate::observe::ActorReport;
 
 /// A message from a client of `/api/v1/live`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "snake_case")]
 pub enum LiveRequest {
     /// Subscribe to these topics: `servers`, `actors`, `events`, `status`, `documents`, `approvals`,
@@ -43,7 +42,6 @@ pub enum LiveTopic {
 
 /// An event for clients of `/api/v1/live`.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(tag = "topic", rename_all = "snake_case")]
 pub enum LiveEvent {
     /// A server was added or changed, or its status changed.
@@ -96,7 +94,6 @@ pub enum LiveEvent {
     /// Events were lost, because the client reads too slowly. Read the lists again.
     Lagged {
         /// Number of lost events.
-        #[cfg_attr(test, ts(type = "number"))]
         events: u64,
     },
     /// The request is invalid.

@@ -20,7 +20,6 @@ ulid_id!(
 
 /// State of a long call.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize, ToSchema, strum::Display)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "snake_case")]
 #[strum(serialize_all = "snake_case")]
 pub enum LongCallState {
@@ -47,17 +46,14 @@ impl LongCallState {
 
 /// Progress of a running call, as reported by its server.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct CallProgress {
     /// Completed amount, in a unit of the server.
     pub progress: f64,
     /// Total amount, if the server knows it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(test, ts(optional))]
     pub total: Option<f64>,
     /// Current activity of the server.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(test, ts(optional))]
     pub message: Option<String>,
 }
 
@@ -76,7 +72,6 @@ impl fmt::Display for CallProgress {
 
 /// A tool call that continues without its caller.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct LongCall {
     /// ID of the call.
     pub id: LongCallId,
@@ -94,19 +89,15 @@ pub struct LongCall {
     pub began_at: Timestamp,
     /// Time at which the call ended.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(test, ts(optional))]
     pub ended_at: Option<Timestamp>,
     /// Time at which the result of an ended call is deleted.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(test, ts(optional))]
     pub expires_at: Option<Timestamp>,
     /// The approval for which the call waits.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(test, ts(optional))]
     pub approval: Option<ApprovalId>,
     /// The latest progress of a running call.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(test, ts(optional))]
     pub progress: Option<CallProgress>,
     /// Whether the caller has received the outcome.
     pub is_delivered: bool,

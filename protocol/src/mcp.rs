@@ -27,7 +27,6 @@ pub use profile::Profile;
 
 /// Generation of the MCP protocol.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "snake_case")]
 pub enum Era {
     /// With `initialize`, sessions and requests from servers to clients: up to 2025-11-25.
@@ -218,7 +217,6 @@ impl ClientCapabilities {
 
 /// Type of the items that a server lists.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize, ToSchema, strum::Display)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "snake_case")]
 #[strum(serialize_all = "snake_case")]
 pub enum ListKind {
@@ -333,7 +331,6 @@ pub struct ToolFields {
 
 /// Annotations of a tool, as declared by its server. They may be wrong.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "camelCase", default)]
 pub struct ToolAnnotations {
     /// Title of the tool.

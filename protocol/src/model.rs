@@ -8,7 +8,6 @@ pub const RERANKER_NAME: &str = "ms-marco-minilm-l6-v2";
 
 /// All models that a node uses, and their folder.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct ModelShelf {
     /// Folder for downloaded models.
     pub folder: String,
@@ -18,7 +17,6 @@ pub struct ModelShelf {
 
 /// A model that a node uses.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct ModelInfo {
     /// Name without spaces, such as `pp-ocrv6-small`.
     pub name: String,
@@ -33,7 +31,6 @@ pub struct ModelInfo {
     /// Whether the model is downloaded only by name, because it is large and few users need it.
     pub on_request: bool,
     /// Total size of the downloads in bytes, as far as known.
-    #[cfg_attr(test, ts(type = "number"))]
     pub size_bytes: u64,
     /// Files for this system; empty if the model does not support it.
     pub files: Vec<ModelFileInfo>,
@@ -41,7 +38,6 @@ pub struct ModelInfo {
 
 /// A file of a model.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct ModelFileInfo {
     /// Path in the model folder.
     pub path: String,
@@ -50,13 +46,11 @@ pub struct ModelFileInfo {
     /// SHA-256 of the download.
     pub sha256: String,
     /// Size in bytes, if known.
-    #[cfg_attr(test, ts(type = "number | null"))]
     pub size_bytes: Option<u64>,
 }
 
 /// Progress of a model's download, one line for each step. The last step is `present` or `failed`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(tag = "state", rename_all = "snake_case")]
 pub enum FetchStep {
     /// A file is being downloaded.
@@ -64,10 +58,8 @@ pub enum FetchStep {
         /// Path of the file, as in [`ModelFileInfo::path`].
         path: String,
         /// Number of received bytes.
-        #[cfg_attr(test, ts(type = "number"))]
         bytes: u64,
         /// Size of the file in bytes, if known.
-        #[cfg_attr(test, ts(type = "number | null"))]
         size_bytes: Option<u64>,
     },
     /// All files are installed and have the expected content.

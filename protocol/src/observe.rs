@@ -10,7 +10,6 @@ use crate::time::Timestamp;
 
 /// Status of an actor.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize, ToSchema, strum::Display)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "snake_case")]
 #[strum(serialize_all = "snake_case")]
 pub enum ActorStatus {
@@ -32,7 +31,6 @@ pub enum ActorStatus {
 
 /// Reason why an actor ended.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(tag = "kind", rename_all = "snake_case")]
 pub enum ExitReason {
     /// The actor completed its work.
@@ -98,57 +96,44 @@ impl std::fmt::Display for ExitReason {
 
 /// Distribution of durations in microseconds. Percentiles are upper bounds of histogram buckets (within 19 %).
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct Latency {
     /// Number of measurements.
-    #[cfg_attr(test, ts(type = "number"))]
     pub count: u64,
     /// Median.
-    #[cfg_attr(test, ts(type = "number"))]
     pub p50_us: u64,
     /// 95th percentile.
-    #[cfg_attr(test, ts(type = "number"))]
     pub p95_us: u64,
     /// 99th percentile.
-    #[cfg_attr(test, ts(type = "number"))]
     pub p99_us: u64,
     /// Maximum.
-    #[cfg_attr(test, ts(type = "number"))]
     pub max_us: u64,
 }
 
 /// One bar of a histogram.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct HistogramBar {
     /// Upper bound of the bar in microseconds. The bar counts values above the previous bound.
-    #[cfg_attr(test, ts(type = "number"))]
     pub up_to_us: u64,
     /// Number of values.
-    #[cfg_attr(test, ts(type = "number"))]
     pub count: u64,
 }
 
 /// The message that an actor is handling.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct CurrentMessage {
     /// Name of the message.
     pub message: String,
     /// Time since the handling began, in milliseconds.
-    #[cfg_attr(test, ts(type = "number"))]
     pub since_ms: u64,
 }
 
 /// The status and metrics of an actor. They are also available while the actor is busy, and after it has stopped.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct ActorReport {
     /// ID of the actor on its node.
     pub id: ActorId,
     /// The node on which the actor runs. Set when reports of several nodes are combined.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(test, ts(optional))]
     pub node: Option<NodeId>,
     /// Path in the supervision tree.
     pub path: ActorPath,
@@ -165,16 +150,12 @@ pub struct ActorReport {
     /// Maximum number of waiting messages. Further messages fail with `overloaded`.
     pub mailbox_messages_max: u32,
     /// Age of the oldest waiting message, in milliseconds.
-    #[cfg_attr(test, ts(type = "number | null"))]
     pub oldest_waiting_ms: Option<u64>,
     /// Number of messages handled since the node started.
-    #[cfg_attr(test, ts(type = "number"))]
     pub handled: u64,
     /// Number of messages that were refused because the mailbox was full.
-    #[cfg_attr(test, ts(type = "number"))]
     pub overloaded: u64,
     /// Number of messages whose handling ended with an error or a panic.
-    #[cfg_attr(test, ts(type = "number"))]
     pub failed: u64,
     /// Waiting time of messages in the mailbox.
     pub waiting: Latency,
@@ -192,26 +173,21 @@ pub struct ActorReport {
     pub tasks: u32,
     /// Number of calls over the actor's connection to a server. Calls pass no mailbox.
     #[serde(default)]
-    #[cfg_attr(test, ts(type = "number"))]
     pub calls: u64,
     /// Number of these calls that failed.
     #[serde(default)]
-    #[cfg_attr(test, ts(type = "number"))]
     pub calls_failed: u64,
     /// Messages and calls per second, lately.
     #[serde(default)]
     pub per_second: f64,
     /// The work for callers that the actor does or supervises. Absent for internal actors, and in live updates.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(test, ts(optional))]
     pub work: Option<ActorWork>,
     /// Name of the server to which the actor connects. Absent in live updates.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(test, ts(optional))]
     pub server: Option<String>,
     /// What is wrong with that server, unless the actor has stopped.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(test, ts(optional))]
     pub server_trouble: Option<ServerTrouble>,
 }
 
@@ -233,7 +209,6 @@ impl ActorReport {
 
 /// Work that actors do for callers. Lists show the last one first.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "snake_case")]
 pub enum ActorWork {
     /// Calls that run long or wait for input.
@@ -248,7 +223,6 @@ pub enum ActorWork {
 
 /// Why callers get no results from a server.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema, strum::Display)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "snake_case")]
 #[strum(serialize_all = "snake_case")]
 pub enum ServerTrouble {
@@ -260,7 +234,6 @@ pub enum ServerTrouble {
 
 /// The last error of an actor.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct LastError {
     /// Time of the error.
     pub at: Timestamp,
@@ -272,32 +245,27 @@ pub struct LastError {
 
 /// Snapshot of an actor's state.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(tag = "answer", rename_all = "snake_case")]
 pub enum Snapshot {
     /// The actor responded.
     Alive {
         /// State of the actor.
-        #[cfg_attr(test, ts(type = "unknown"))]
         state: serde_json::Value,
     },
     /// The actor did not respond in time. Contains its last known state, if any.
     Timeout {
         /// Last known state of the actor.
-        #[cfg_attr(test, ts(type = "unknown"))]
         state: Option<serde_json::Value>,
     },
     /// The actor has stopped. Contains its last known state, if any.
     PostMortem {
         /// Last known state of the actor.
-        #[cfg_attr(test, ts(type = "unknown"))]
         state: Option<serde_json::Value>,
     },
 }
 
 /// All details of one actor.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct ActorDetail {
     /// Status and metrics of the actor.
     pub report: ActorReport,
@@ -320,18 +288,15 @@ pub struct ActorDetail {
     pub waiting_messages: Vec<WaitingMessage>,
     /// What stops and what continues while the actor is suspended, in sentences.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(test, ts(optional))]
     pub when_suspended: Option<String>,
 }
 
 /// A message in a mailbox, without its content.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct WaitingMessage {
     /// Name of the message.
     pub message: String,
     /// Waiting time until now, in milliseconds.
-    #[cfg_attr(test, ts(type = "number"))]
     pub waited_ms: u64,
     /// ID of the trace to which the message belongs.
     pub correlation_id: Option<CorrelationId>,
@@ -339,7 +304,6 @@ pub struct WaitingMessage {
 
 /// An exit of an actor.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct ActorExit {
     /// Time of the exit.
     pub at: Timestamp,
@@ -349,17 +313,14 @@ pub struct ActorExit {
 
 /// A message that an actor has handled.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct RecentMessage {
     /// Name of the message.
     pub message: String,
     /// Time at which the handling ended.
     pub at: Timestamp,
     /// Waiting time in the mailbox, in microseconds.
-    #[cfg_attr(test, ts(type = "number"))]
     pub waited_us: u64,
     /// Handling time in microseconds.
-    #[cfg_attr(test, ts(type = "number"))]
     pub handled_us: u64,
     /// ID of the trace to which the message belongs.
     pub correlation_id: Option<CorrelationId>,
@@ -367,7 +328,6 @@ pub struct RecentMessage {
 
 /// An actor with its supervised actors.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct ActorTree {
     /// The actor.
     #[serde(flatten)]
@@ -409,7 +369,6 @@ impl ActorTree {
 #[derive(
     Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema, strum::Display, strum::EnumString,
 )]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "snake_case")]
 #[strum(serialize_all = "snake_case")]
 pub enum ActorCommand {
@@ -429,13 +388,11 @@ pub enum ActorCommand {
 
 /// A message that could not be delivered.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct DeadLetter {
     /// Time of the failed delivery.
     pub at: Timestamp,
     /// Node on which the delivery failed. Set when the messages of several nodes are combined.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(test, ts(optional))]
     pub node: Option<NodeId>,
     /// Path of the recipient.
     pub actor: ActorPath,
@@ -449,7 +406,6 @@ pub struct DeadLetter {
 
 /// Reason why a message could not be delivered.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize, ToSchema, strum::Display)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "snake_case")]
 #[strum(serialize_all = "snake_case")]
 pub enum DeadLetterReason {
@@ -465,15 +421,12 @@ pub enum DeadLetterReason {
 
 /// The latest dead letters, and their total number.
 #[derive(Debug, Clone, PartialEq, Default, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct DeadLetters {
     /// Total number since the node started.
-    #[cfg_attr(test, ts(type = "number"))]
     pub total: u64,
     /// Latest dead letters, newest first; at most 1,000.
     pub items: Vec<DeadLetter>,
     /// Nodes that did not respond. Their dead letters are missing.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    #[cfg_attr(test, ts(optional, as = "Option<Vec<NodeId>>"))]
     pub unanswered: Vec<NodeId>,
 }

@@ -47,15 +47,3 @@ impl utoipa::PartialSchema for RawJson {
 }
 
 impl ToSchema for RawJson {}
-
-#[cfg(test)]
-impl ts_rs::TS for RawJson {
-    type WithoutGenerics = Self;
-    type OptionInnerType = Self;
-    fn name(_: &ts_rs::Config) -> String {
-        "unknown".to_owned()
-    }
-    fn inline(config: &ts_rs::Config) -> String {
-        <Self as ts_rs::TS>::name(config)
-    }
-}

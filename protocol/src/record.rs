@@ -8,7 +8,6 @@ use utoipa::ToSchema;
 #[derive(
     Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize, ToSchema, strum::Display,
 )]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "snake_case")]
 #[strum(serialize_all = "snake_case")]
 pub enum TreeScope {
@@ -20,7 +19,6 @@ pub enum TreeScope {
 
 /// A stored record that the node cannot read. The node skips the record and does not overwrite it.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct UnreadableRecord {
     /// Name of the tree that contains the record.
     pub tree: String,
@@ -34,7 +32,6 @@ pub struct UnreadableRecord {
 
 /// An unreadable record with its content.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export, optional_fields))]
 pub struct ExportedRecord {
     /// The record.
     #[serde(flatten)]
@@ -44,7 +41,6 @@ pub struct ExportedRecord {
     pub schema_version: Option<u16>,
     /// Content of the record; absent if it is damaged.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(test, ts(type = "unknown"))]
     #[schema(value_type = Object)]
     pub value: Option<Value>,
     /// All bytes of the record in Base64, including the header.

@@ -10,7 +10,6 @@ use crate::time::Timestamp;
 
 /// A tool that matches a question, with its scores.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct ToolMatch {
     /// Server that offers the tool.
     pub server: String,
@@ -21,7 +20,6 @@ pub struct ToolMatch {
     /// Description of the tool.
     pub description: String,
     /// JSON Schema of the arguments.
-    #[cfg_attr(test, ts(type = "unknown"))]
     pub input_schema: Value,
     /// Combined score that ranks the matches. Compare only scores of the same search.
     pub score: f32,
@@ -31,13 +29,11 @@ pub struct ToolMatch {
     pub dense_score: Option<f32>,
     /// Other servers that offer an identical tool, which is not listed again.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    #[cfg_attr(test, ts(optional, as = "Option<Vec<String>>"))]
     pub same_at: Vec<String>,
 }
 
 /// A tool that the router considered.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct Candidate {
     /// The server.
     pub server: String,
@@ -55,7 +51,6 @@ pub struct Candidate {
 
 /// Decision of the router.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize, ToSchema, strum::Display)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "snake_case")]
 #[strum(serialize_all = "snake_case")]
 pub enum Decision {
@@ -73,7 +68,6 @@ pub enum Decision {
 #[derive(
     Debug, Clone, Copy, PartialEq, Eq, Hash, Default, Serialize, Deserialize, ToSchema, strum::Display,
 )]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "snake_case")]
 #[strum(serialize_all = "snake_case")]
 pub enum PlannerKind {
@@ -88,7 +82,6 @@ pub enum PlannerKind {
 
 /// Source of an argument's value.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct ArgumentSource {
     /// Name of the argument.
     pub argument: String,
@@ -100,14 +93,12 @@ pub struct ArgumentSource {
 ///
 /// If the router does not call a tool, this is the closest tool, without arguments.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct Route {
     /// The chosen server.
     pub server: String,
     /// The chosen tool.
     pub tool: String,
     /// The arguments of the call.
-    #[cfg_attr(test, ts(type = "unknown"))]
     pub arguments: Value,
     /// Probability that the tool matches the question, from 0 to 1. After a search, probability that the answer does.
     pub confidence: f32,
@@ -124,7 +115,6 @@ pub struct Route {
     /// Whether a search in files, notes, tasks or tables found the answer, instead of a tool that was chosen for the question. The
     /// route then names the first call that read the answer.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    #[cfg_attr(test, ts(as = "Option<bool>", optional))]
     pub by_search: bool,
 }
 
@@ -148,7 +138,6 @@ impl Route {
 
 /// State of a model.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize, ToSchema, strum::Display)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "snake_case")]
 #[strum(serialize_all = "snake_case")]
 pub enum ModelState {
@@ -164,7 +153,6 @@ pub enum ModelState {
 
 /// State of a model, with advice if it is not ready.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct ModelStatus {
     /// State of the model.
     pub state: ModelState,
@@ -174,7 +162,6 @@ pub struct ModelStatus {
 
 /// Success rate of a tool that the router chose, over all nodes. Counts halve every two weeks.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct ToolOutcomes {
     /// The server.
     pub server: String,
@@ -195,7 +182,6 @@ pub struct ToolOutcomes {
 
 /// The progress of the tool index.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct IndexProgress {
     /// Number of servers whose tools are indexed.
     pub servers: u32,
@@ -209,7 +195,6 @@ pub struct IndexProgress {
 
 /// The state of the tool index.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct IndexStatus {
     /// Progress of the index.
     #[serde(flatten)]

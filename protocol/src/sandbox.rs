@@ -5,7 +5,6 @@ use utoipa::ToSchema;
 
 /// The permissions of a server in a sandbox, beside system files, its own package and its private home folder.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(default)]
 pub struct Sandbox {
     /// Absolute paths of files and folders that the server can read.
@@ -17,13 +16,11 @@ pub struct Sandbox {
     pub allow_hosts: Vec<String>,
     /// Names of the server's variables that the install scripts of its packages get, too.
     #[serde(skip_serializing_if = "Vec::is_empty")]
-    #[cfg_attr(test, ts(as = "Option<Vec<String>>", optional))]
     pub install_env: Vec<String>,
 }
 
 /// Turns the sandbox of a server on or off, or changes its permissions.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export, optional_fields))]
 #[serde(default, deny_unknown_fields)]
 pub struct SandboxChange {
     /// Whether the server runs in a sandbox. Default: true.
@@ -31,23 +28,18 @@ pub struct SandboxChange {
     pub enabled: Option<bool>,
     /// Paths to add for reading.
     #[serde(skip_serializing_if = "Vec::is_empty")]
-    #[cfg_attr(test, ts(as = "Option<Vec<String>>"))]
     pub allow_read: Vec<String>,
     /// Paths to add for reading and writing.
     #[serde(skip_serializing_if = "Vec::is_empty")]
-    #[cfg_attr(test, ts(as = "Option<Vec<String>>"))]
     pub allow_write: Vec<String>,
     /// Hosts to add.
     #[serde(skip_serializing_if = "Vec::is_empty")]
-    #[cfg_attr(test, ts(as = "Option<Vec<String>>"))]
     pub allow_hosts: Vec<String>,
     /// Names of the server's variables to give to the install scripts of its packages.
     #[serde(skip_serializing_if = "Vec::is_empty")]
-    #[cfg_attr(test, ts(as = "Option<Vec<String>>"))]
     pub install_env: Vec<String>,
     /// Paths, hosts and names of variables to remove, before the others are added.
     #[serde(skip_serializing_if = "Vec::is_empty")]
-    #[cfg_attr(test, ts(as = "Option<Vec<String>>"))]
     pub disallow: Vec<String>,
 }
 
@@ -102,7 +94,6 @@ pub struct SandboxSupport {
 
 /// A restriction of the sandbox.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct Restriction {
     /// Subject of the restriction, such as `files`.
     pub name: String,
@@ -212,7 +203,6 @@ impl SandboxSupport {
 
 /// Kind of a permission in a sandbox.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema, strum::Display)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "snake_case")]
 #[strum(serialize_all = "snake_case")]
 pub enum PermissionKind {
@@ -226,7 +216,6 @@ pub enum PermissionKind {
 
 /// A path or host that a server has tried to use, and that its sandbox does not allow.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct SandboxRefusal {
     /// Kind of the missing permission.
     pub kind: PermissionKind,

@@ -7,27 +7,22 @@ use crate::time::Timestamp;
 
 /// A capture of a screen.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct ScreenContext {
     /// Source of the capture: `cdp`, `screen-share`, or the name of a registered server.
     pub source: String,
     /// Number of the capture. Later captures have higher numbers.
-    #[cfg_attr(test, ts(type = "number"))]
     pub seq: u64,
     /// Time of the capture.
     pub captured_at: Timestamp,
     /// Duration of the capture in milliseconds.
-    #[cfg_attr(test, ts(type = "number"))]
     pub latency_measured_ms: u64,
     /// URL of the page, for captures of web pages.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(test, ts(optional))]
     pub url: Option<String>,
     /// Title of the page or window.
     pub title: String,
     /// Screenshot, if one was requested.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(test, ts(optional))]
     pub frame: Option<ScreenFrame>,
     /// Elements of the screen in reading order.
     #[serde(default)]
@@ -37,11 +32,9 @@ pub struct ScreenContext {
     pub text: String,
     /// Text in the screenshot, at most 8,000 characters.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(test, ts(optional))]
     pub ocr: Option<String>,
     /// Reason why the text in the screenshot could not be read.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(test, ts(optional))]
     pub unread: Option<String>,
     /// Summary: content, usable elements and their positions.
     pub summary_text: String,
@@ -52,20 +45,17 @@ pub struct ScreenContext {
 
 /// A screenshot. The image is stored as a blob.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct ScreenFrame {
     /// ID of the blob.
     pub blob: String,
     /// `image/jpeg` or `image/png`.
     pub media_type: String,
     /// Size in bytes.
-    #[cfg_attr(test, ts(type = "number"))]
     pub bytes: u64,
 }
 
 /// An element on a screen.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct ScreenElement {
     /// Number of the element in the capture.
     pub id: u32,
@@ -75,11 +65,9 @@ pub struct ScreenElement {
     pub name: String,
     /// Value of an input field, unless the value is secret.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(test, ts(optional))]
     pub value: Option<String>,
     /// Position of the element.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(test, ts(optional))]
     pub rect: Option<ScreenRect>,
     /// Whether a user can click, follow or fill in the element.
     pub actionable: bool,
@@ -89,7 +77,6 @@ pub struct ScreenElement {
 
 /// A rectangle on a screen, in CSS pixels from the upper left corner of the visible area.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct ScreenRect {
     /// Distance from the left edge.
     pub x: i32,
@@ -103,10 +90,8 @@ pub struct ScreenRect {
 
 /// The result of an uploaded screenshot.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct ScreenShared {
     /// Number of the capture.
-    #[cfg_attr(test, ts(type = "number"))]
     pub seq: u64,
     /// Time at which Troupe received the screenshot.
     pub captured_at: Timestamp,
@@ -116,7 +101,6 @@ pub struct ScreenShared {
 
 /// Whether screen reading is on. When off, no node reads any screen.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct ScreenSwitch {
     /// Whether screen reading is on.
     pub on: bool,

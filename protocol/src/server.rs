@@ -66,7 +66,6 @@ pub use crate::{sandbox, server_name as name};
 
 /// A registered server, with its latest manifest and its settings.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct ServerEntry {
     /// Name of the server on this cluster, and prefix of its tools (`name__tool`).
     pub name: ServerName,
@@ -78,7 +77,6 @@ pub struct ServerEntry {
     /// Registry metadata of the latest version.
     pub official: OfficialMeta,
     /// Number of changes of the entry, from 1.
-    #[cfg_attr(test, ts(type = "number"))]
     pub revision: u64,
     /// Time of the registration.
     pub created_at: Timestamp,

@@ -512,7 +512,6 @@ pub enum SetupAction {
 
 /// The source that manages an object.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct ManagedObject {
     /// Table of the object, such as `servers`.
     pub table: String,

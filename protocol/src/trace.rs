@@ -81,7 +81,6 @@ pub fn has_public_name(requested: &str) -> bool {
 
 /// Outcome of a step.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(tag = "kind", rename_all = "snake_case")]
 pub enum Outcome {
     /// The step is still running.
@@ -106,7 +105,6 @@ pub enum Outcome {
 
 /// A step of a trace: an actor received a message and handled it.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct Span {
     /// ID of the step.
     pub span: SpanId,
@@ -116,7 +114,6 @@ pub struct Span {
     pub actor: ActorPath,
     /// The node on which the step took place. Set when traces of several nodes are combined.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(test, ts(optional))]
     pub node: Option<NodeId>,
     /// Type of the actor, such as `registry`.
     pub kind: String,
@@ -125,10 +122,8 @@ pub struct Span {
     /// Time at which the message entered the mailbox.
     pub queued_at: Timestamp,
     /// Waiting time in the mailbox, in microseconds.
-    #[cfg_attr(test, ts(type = "number"))]
     pub waited_us: u64,
     /// Handling time in microseconds, up to now if the step is running.
-    #[cfg_attr(test, ts(type = "number"))]
     pub handled_us: u64,
     /// Outcome of the step.
     pub outcome: Outcome,
@@ -136,13 +131,11 @@ pub struct Span {
 
 /// A step with the steps that it caused, in the order in which their messages were sent.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct SpanTree {
     /// The step itself.
     #[serde(flatten)]
     pub span: Span,
     /// Time from the start of the trace until the message was sent, in microseconds.
-    #[cfg_attr(test, ts(type = "number"))]
     pub offset_us: u64,
     /// Steps that this step caused.
     #[schema(no_recursion)]
@@ -151,14 +144,12 @@ pub struct SpanTree {
 
 /// The trace of one request through all actors.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct Trace {
     /// ID of the request.
     pub correlation_id: CorrelationId,
     /// Start time of the request.
     pub started_at: Timestamp,
     /// Time from the start to the end of the last step, in microseconds.
-    #[cfg_attr(test, ts(type = "number"))]
     pub duration_us: u64,
     /// Steps as a tree. The trace has several roots if its first step is no longer stored.
     pub roots: Vec<SpanTree>,
@@ -166,13 +157,11 @@ pub struct Trace {
     pub spans_dropped: u32,
     /// Nodes that did not respond. Their steps are missing.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    #[cfg_attr(test, ts(optional, as = "Option<Vec<NodeId>>"))]
     pub unanswered: Vec<NodeId>,
 }
 
 /// A trace in a list.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct TraceSummary {
     /// ID of the request.
     pub correlation_id: CorrelationId,
@@ -182,7 +171,6 @@ pub struct TraceSummary {
     /// Start time of the request.
     pub started_at: Timestamp,
     /// Time from the start to the end of the last step, in microseconds.
-    #[cfg_attr(test, ts(type = "number"))]
     pub duration_us: u64,
     /// Number of recorded steps.
     pub spans: u32,
@@ -190,7 +178,6 @@ pub struct TraceSummary {
     pub failed: bool,
     /// The nodes that recorded steps. Set when traces of several nodes are combined.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    #[cfg_attr(test, ts(optional, as = "Option<Vec<NodeId>>"))]
     pub nodes: Vec<NodeId>,
 }
 

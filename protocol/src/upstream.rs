@@ -16,7 +16,6 @@ use crate::time::Timestamp;
 
 /// The ID of a running call to a server, unique on its node until the node restarts.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(as = "u32"))]
 #[serde(transparent)]
 pub struct CallId(pub u64);
 
@@ -37,13 +36,11 @@ impl FromStr for CallId {
 
 /// A running call to a server.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct CallInFlight {
     /// ID of the call. Use it to cancel the call. It can be 0 for a long call; use `long_call` then.
     pub id: CallId,
     /// The node on which the call is running. Set when calls of several nodes are combined.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(test, ts(optional))]
     pub node: Option<NodeId>,
     /// Name of the server.
     pub server: ServerName,
@@ -51,11 +48,9 @@ pub struct CallInFlight {
     pub method: String,
     /// State of a long call.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(test, ts(optional))]
     pub state: Option<crate::long_call::LongCallState>,
     /// Latest progress of a long call. Only the list of the caller's own calls has the message.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(test, ts(optional))]
     pub progress: Option<crate::long_call::CallProgress>,
     /// Name of the tool or prompt, if the call has one.
     pub name: Option<String>,
@@ -64,19 +59,16 @@ pub struct CallInFlight {
     /// Start time of the call.
     pub since: Timestamp,
     /// Time since the start of the call, in milliseconds.
-    #[cfg_attr(test, ts(type = "number"))]
     pub age_ms: u64,
     /// ID of the call's trace.
     pub correlation_id: Option<CorrelationId>,
     /// ID of a long call, which is valid at every node.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(test, ts(optional))]
     pub long_call: Option<crate::long_call::LongCallId>,
 }
 
 /// Source of a line in a server's log.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "snake_case")]
 pub enum LogSource {
     /// Standard error output of the server.
@@ -89,7 +81,6 @@ pub enum LogSource {
 
 /// A line of a server's log.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct LogLine {
     /// Time at which the line was received.
     pub at: Timestamp,
@@ -103,7 +94,6 @@ pub struct LogLine {
 
 /// Name and version of a server, as reported by the server.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(default)]
 pub struct ServerInfo {
     /// Name of the server for programs.
@@ -117,7 +107,6 @@ pub struct ServerInfo {
         skip_serializing_if = "Option::is_none",
         deserialize_with = "crate::mcp::lenient"
     )]
-    #[cfg_attr(test, ts(optional))]
     pub description: Option<String>,
     /// Website of the server.
     #[serde(
@@ -125,11 +114,9 @@ pub struct ServerInfo {
         skip_serializing_if = "Option::is_none",
         deserialize_with = "crate::mcp::lenient"
     )]
-    #[cfg_attr(test, ts(optional))]
     pub website_url: Option<String>,
     /// Icons as the server describes them (MCP's `Icon`).
     #[serde(skip_serializing_if = "Vec::is_empty", deserialize_with = "icons")]
-    #[cfg_attr(test, ts(type = "unknown"))]
     #[schema(value_type = Vec<Object>)]
     pub icons: Vec<serde_json::Value>,
 }
@@ -156,7 +143,6 @@ fn icons<'de, D: serde::Deserializer<'de>>(deserializer: D) -> Result<Vec<serde_
 
 /// Information that a server reported when the connection was opened.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct UpstreamInfo {
     /// Generation of MCP that the server uses.
     pub era: Era,
@@ -165,13 +151,11 @@ pub struct UpstreamInfo {
     /// Name and version of the server.
     pub server_info: ServerInfo,
     /// Capabilities of the server, exactly as reported.
-    #[cfg_attr(test, ts(type = "unknown"))]
     pub capabilities: serde_json::Value,
     /// Instructions of the server for models.
     pub instructions: Option<String>,
     /// What the node that runs the server knows of its process. Only for other nodes.
     #[serde(default, skip_serializing_if = "ProcessInfo::is_plain")]
-    #[cfg_attr(test, ts(skip))]
     #[schema(ignore)]
     pub process: ProcessInfo,
 }
@@ -217,7 +201,6 @@ impl UpstreamInfo {
 
 /// Way in which Troupe gets a token for a server (OAuth grant).
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "snake_case")]
 pub enum LoginGrant {
     /// A person logs in with a browser.
@@ -229,17 +212,14 @@ pub enum LoginGrant {
 
 /// Request for an OAuth login at a server.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export, optional_fields))]
 #[serde(deny_unknown_fields)]
 pub struct ServerLogin {
     /// Way to get the token.
     #[serde(default)]
-    #[cfg_attr(test, ts(as = "Option<LoginGrant>"))]
     pub grant: LoginGrant,
     /// Address of the node as seen by the browser, to which the authorization server redirects:
     /// `http://127.0.0.1:7500`.
     #[serde(default)]
-    #[cfg_attr(test, ts(as = "Option<String>"))]
     pub origin: String,
     /// Client ID at the authorization server, or the URL of a client ID metadata document. Default: Troupe registers
     /// itself.
@@ -251,32 +231,26 @@ pub struct ServerLogin {
     pub client_secret: Option<ClearText>,
     /// Leave out the parameter `resource` (RFC 8707), which some authorization servers reject.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    #[cfg_attr(test, ts(as = "Option<bool>"))]
     pub omit_resource: bool,
     /// Log in although the metadata of the authorization server does not announce PKCE. Later logins at the same
     /// authorization server keep this choice.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    #[cfg_attr(test, ts(as = "Option<bool>"))]
     pub assume_pkce: bool,
     /// Register a client dynamically although the authorization server reads client ID metadata documents, because it
     /// cannot reach Troupe's document.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    #[cfg_attr(test, ts(as = "Option<bool>"))]
     pub register: bool,
     /// Scopes to request. Default: the scopes that the server names.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    #[cfg_attr(test, ts(as = "Option<Vec<String>>"))]
     pub scopes: Vec<String>,
     /// Further parameters of the authorization request, such as `audience`: at most 16, and none of OAuth's own.
     /// Personal accounts that use the client of this login get them too, except `login_hint` and `id_token_hint`.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
-    #[cfg_attr(test, ts(as = "Option<BTreeMap<String, String>>"))]
     pub parameters: BTreeMap<String, String>,
 }
 
 /// An OAuth login that was started.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export, optional_fields))]
 pub struct ServerLoginStarted {
     /// URL at which the person logs in; absent if the login is complete.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -285,15 +259,12 @@ pub struct ServerLoginStarted {
 
 /// State of the OAuth login at a server.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export, optional_fields))]
 pub struct ServerLoginState {
     /// Time at which the stored token was received, in seconds since 1970; absent without a login.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(test, ts(type = "number"))]
     pub received_at_s: Option<u64>,
     /// Whether the login cannot be renewed, because the authorization server issued no refresh token.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    #[cfg_attr(test, ts(as = "Option<bool>"))]
     pub cannot_renew: bool,
     /// Time at which a login that cannot be renewed ends; absent if the authorization server named none.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -302,7 +273,6 @@ pub struct ServerLoginState {
 
 /// A step of a server's start.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "snake_case")]
 pub enum StartStep {
     /// The installation is waiting for other installations on the node.
@@ -325,7 +295,6 @@ impl fmt::Display for StartStep {
 
 /// Progress of a server's start.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export, optional_fields))]
 pub struct StartProgress {
     /// The current step.
     pub step: StartStep,
@@ -357,7 +326,6 @@ impl StartProgress {
 
 /// State of a connection to a server.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(tag = "state", rename_all = "snake_case")]
 pub enum UpstreamState {
     /// No connection is open, because none was needed yet.
@@ -366,7 +334,6 @@ pub enum UpstreamState {
     Connecting {
         /// Progress of the start of a process.
         #[serde(default, skip_serializing_if = "Option::is_none")]
-        #[cfg_attr(test, ts(optional))]
         progress: Option<StartProgress>,
     },
     /// The server accepts calls.
@@ -378,7 +345,6 @@ pub enum UpstreamState {
         /// Number of consecutive failed attempts.
         attempts: u32,
         /// Time until the next attempt, in milliseconds.
-        #[cfg_attr(test, ts(type = "number"))]
         retry_in_ms: u64,
     },
     /// The server was disabled or removed.

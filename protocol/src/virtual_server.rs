@@ -19,7 +19,6 @@ pub const WHOLE: &str = "*";
 /// The definition of a virtual server: the body of a `PUT` and the content of a file for `troupe virtual add`.
 /// Unknown fields are rejected.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export, optional_fields))]
 pub struct VirtualDefinition {
     /// Name of the virtual server. If the path or the command line contains the name, it must be the same or absent
     /// here.
@@ -50,7 +49,6 @@ fn with_kinds<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Vec<VirtualI
 
 /// A tool, resource or prompt that a virtual server offers.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export, optional_fields))]
 pub struct VirtualItem {
     /// Type of the item. Default: tool, or all types for the name `*`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -63,7 +61,6 @@ pub struct VirtualItem {
     pub name: String,
     /// Name of the item for clients. Default: the same name. Templates keep their own URI.
     #[serde(rename = "as", default, skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(test, ts(rename = "as"))]
     pub exposed_as: Option<String>,
     /// Title of the item for clients. Default: the server's title.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -73,15 +70,12 @@ pub struct VirtualItem {
     pub description: Option<String>,
     /// Arguments with fixed values. Clients neither see nor set them.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
-    #[cfg_attr(test, ts(as = "Option<BTreeMap<String, crate::raw_json::RawJson>>"))]
     pub fixed: BTreeMap<String, Value>,
     /// Hidden arguments, which calls leave out. Clients neither see nor set them.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
-    #[cfg_attr(test, ts(as = "Option<BTreeSet<String>>"))]
     pub hidden: BTreeSet<String>,
     /// Timeout of a call in milliseconds. The timeout of the server's entry applies as well.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(test, ts(type = "number"))]
     pub timeout_ms: Option<u64>,
 }
 
@@ -153,7 +147,6 @@ impl VirtualItem {
     strum::Display,
     strum::EnumString,
 )]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "snake_case")]
 #[strum(serialize_all = "snake_case")]
 pub enum VirtualKind {
@@ -195,7 +188,6 @@ impl VirtualKind {
 
 /// A virtual server in lists, as every user sees it.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export, optional_fields))]
 pub struct VirtualSummary {
     /// Name of the virtual server.
     pub name: ServerName,
@@ -221,7 +213,6 @@ pub struct VirtualSummary {
 
 /// A virtual server with its definition.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct VirtualDetail {
     /// The virtual server as in lists.
     #[serde(flatten)]
@@ -236,7 +227,6 @@ pub struct VirtualDetail {
 
 /// An item that a virtual server cannot offer at the moment.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct VirtualWarning {
     /// Type of the item.
     pub kind: VirtualKind,

@@ -32,7 +32,6 @@ ulid_id!(
     strum::Display,
     strum::EnumString,
 )]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "snake_case")]
 #[strum(serialize_all = "snake_case")]
 pub enum AuditOutcome {
@@ -48,7 +47,6 @@ pub enum AuditOutcome {
 
 /// One audited action: principal, action, subject, time and outcome. Contains no keys, secrets or tool arguments.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct AuditEvent {
     /// ID of the event, ordered by time.
     pub id: AuditId,
@@ -56,16 +54,13 @@ pub struct AuditEvent {
     pub at: Timestamp,
     /// The node on which the action took place. Set when events of several nodes are combined.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(test, ts(optional))]
     pub node: Option<NodeId>,
     /// The name of the principal.
     pub principal: String,
     /// Name of the user behind the key or account, if known.
-    #[cfg_attr(test, ts(optional))]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub user: Option<String>,
     /// ID of that user.
-    #[cfg_attr(test, ts(optional))]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub user_id: Option<UserId>,
     /// Role of the principal at that time.
@@ -77,30 +72,24 @@ pub struct AuditEvent {
     /// Outcome of the action.
     pub outcome: AuditOutcome,
     /// ID of the trace of the action.
-    #[cfg_attr(test, ts(optional))]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub correlation_id: Option<CorrelationId>,
     /// Details, such as the error.
-    #[cfg_attr(test, ts(optional))]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub detail: Option<String>,
     /// The user whose rights, keys or accounts the action affects.
-    #[cfg_attr(test, ts(optional))]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub person: Option<AuditPerson>,
     /// The changed fields with their former and new values, without credentials.
-    #[cfg_attr(test, ts(optional, as = "Option<Vec<FieldChange>>"))]
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub changes: Vec<FieldChange>,
     /// Digest of the record of the chain that contains the event. Absent for an event in the local log of a node.
-    #[cfg_attr(test, ts(optional))]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub digest: Option<String>,
 }
 
 /// A user whom an action affects.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct AuditPerson {
     /// ID of the user.
     pub id: UserId,
@@ -110,14 +99,11 @@ pub struct AuditPerson {
 
 /// The result of a check of the chain of replicated audit events.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct AuditVerification {
     /// Number of events in the chain.
-    #[cfg_attr(test, ts(type = "number"))]
     pub entries: u64,
     /// Number of events that an erasure has changed. The chain no longer protects their names and values.
     #[serde(default)]
-    #[cfg_attr(test, ts(type = "number"))]
     pub erased_entries: u64,
     /// Digest of the newest record; `null` for an empty chain.
     pub head: Option<String>,
@@ -127,7 +113,6 @@ pub struct AuditVerification {
 
 /// Filter for audit events. An event must match all given conditions. The newest events come first.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema, IntoParams)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export, optional_fields))]
 #[serde(default, deny_unknown_fields)]
 #[into_params(parameter_in = Query)]
 pub struct AuditQuery {
@@ -154,24 +139,19 @@ pub struct AuditQuery {
 
 /// A page of audit events, newest first.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct AuditPage {
     /// The events. The page can have fewer events than the limit, or none, while `next_cursor` shows that there are
     /// more.
     pub items: Vec<AuditEvent>,
     /// Cursor of the next page; absent on the last page.
-    #[cfg_attr(test, ts(optional))]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub next_cursor: Option<AuditId>,
     /// The total number of stored events, whatever the query.
-    #[cfg_attr(test, ts(type = "number"))]
     pub total: u64,
     /// How many of these events are replicated.
-    #[cfg_attr(test, ts(type = "number"))]
     #[serde(default)]
     pub replicated: u64,
     /// Nodes that did not respond. Their events are missing.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    #[cfg_attr(test, ts(optional, as = "Option<Vec<NodeId>>"))]
     pub unanswered: Vec<NodeId>,
 }

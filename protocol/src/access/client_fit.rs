@@ -10,7 +10,6 @@ const ARGUMENT_BYTES_MAX: usize = 128;
 
 /// Settings that adapt tool lists and calls to the MCP client of a key.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Hash, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(default, deny_unknown_fields)]
 pub struct ClientFit {
     /// Length of the longest tool name that `/mcp` lists, from 32 to 128 characters. Default: 64.

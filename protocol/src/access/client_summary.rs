@@ -7,7 +7,6 @@ use super::{KeyInfo, RevokedKey, RuleCaller};
 
 /// A user with all keys and accounts, or a client without a user.
 #[derive(Debug, Clone, Default, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct ClientSummary {
     /// Name of the user, or of the client without a user.
     pub name: String,

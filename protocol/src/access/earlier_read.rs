@@ -27,15 +27,12 @@ const TOOLS_WITHOUT_DATA: [&str; 10] = [
 
 /// Data that a caller has received.
 #[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct EarlierRead {
     /// Server that gave the data; `troupe` for documents and screens. If it is unknown, the data counts for every server.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(test, ts(optional))]
     pub server: Option<ServerName>,
     /// Tool that was called; absent for resources, prompts and attachments.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(test, ts(optional))]
     pub tool: Option<String>,
     /// Time of the read.
     pub at: Timestamp,

@@ -5,7 +5,6 @@ use utoipa::ToSchema;
 
 /// The client that holds a key through OAuth tokens, and where it may use them.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct Grant {
     /// ID of the client: the URL of its metadata document, or the ID of its registration.
     pub client_id: String,
@@ -31,7 +30,6 @@ impl Grant {
 
 /// A client's authorization request, with the person's decision.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(deny_unknown_fields)]
 pub struct ConsentRequest {
     /// Query string of the request to `/oauth/authorize`.
@@ -43,13 +41,11 @@ pub struct ConsentRequest {
     #[serde(default)]
     pub read_only: bool,
     /// Permit only these servers, at least one. Default: all, also later ones.
-    #[cfg_attr(test, ts(optional))]
     pub servers: Option<Vec<String>>,
 }
 
 /// Result of a person's decision.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct ConsentAnswer {
     /// URL that returns the browser to the client.
     pub redirect_url: String,
@@ -57,7 +53,6 @@ pub struct ConsentAnswer {
 
 /// What a client asks a person to approve.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct Consent {
     /// Name that the client gives itself. It is not verified.
     pub client_name: String,
@@ -73,11 +68,9 @@ pub struct Consent {
     #[serde(default)]
     pub servers: Vec<String>,
     /// Why this person cannot approve the request.
-    #[cfg_attr(test, ts(optional))]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub refusal: Option<String>,
     /// With a refusal: the URL that reports it to the client.
-    #[cfg_attr(test, ts(optional))]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub return_url: Option<String>,
 }

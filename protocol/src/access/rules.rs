@@ -33,7 +33,6 @@ ulid_id!(
     strum::Display,
     strum::EnumString,
 )]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "snake_case")]
 #[strum(serialize_all = "snake_case")]
 pub enum RuleEffect {
@@ -164,7 +163,6 @@ travels_as_string!(RuleApprover);
     strum::EnumString,
     strum::VariantArray,
 )]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "snake_case")]
 #[strum(serialize_all = "snake_case")]
 pub enum ToolAnnotation {
@@ -247,7 +245,6 @@ impl ToolAnnotations {
 
 /// A rule that allows or denies calls, or requires approval for them.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct AccessRule {
     /// ID of the rule.
     pub id: RuleId,
@@ -257,14 +254,12 @@ pub struct AccessRule {
     /// For an allow rule: those of `servers` that matched no registered server when the rule was added. At virtual
     /// servers with these names, the rule allows calls even if the servers behind them are closed to the caller.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    #[cfg_attr(test, ts(as = "Option<Vec<String>>", optional))]
     pub opens_virtual_servers: Vec<String>,
     /// Creation time.
     pub created_at: Timestamp,
     /// Principal that created the rule.
     pub created_by: String,
     /// Whether an owner of the servers wrote the definition, and not an administrator.
-    #[cfg_attr(test, ts(as = "Option<bool>", optional))]
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_of_owner: bool,
 }
@@ -274,11 +269,9 @@ pub struct AccessRule {
 /// A deny rule overrides every allow rule. If a server has an allow rule, calls to the server that match no allow rule
 /// are denied.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct NewAccessRule {
     /// Unique name of the rule. A new rule replaces the rule that has this name or ID.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(test, ts(optional))]
     pub name: Option<String>,
     /// Effect: allow, deny, or require approval.
     pub effect: RuleEffect,
@@ -290,38 +283,30 @@ pub struct NewAccessRule {
     /// Names of tools at these servers, as `TOOL` or `SERVER__TOOL`; `*` stands for any characters. Default: the whole
     /// server with its resources and prompts.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    #[cfg_attr(test, ts(as = "Option<Vec<String>>", optional))]
     pub tools: Vec<String>,
     /// Apply the rule only to tools with one of these annotations.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    #[cfg_attr(test, ts(as = "Option<Vec<ToolAnnotation>>", optional))]
     pub annotations: Vec<ToolAnnotation>,
     /// Apply the rule only if this CEL expression is true, such as `arguments.amount <= 100`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(test, ts(optional))]
     pub condition: Option<String>,
     /// Only for the effects `ask` and `deny`: apply the rule only to a key, client or conversation that has received a result of
     /// one of these servers. `troupe` stands for documents, screens and stored results, and `*` for any characters.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    #[cfg_attr(test, ts(as = "Option<Vec<String>>", optional))]
     pub after: Vec<String>,
     /// Purpose of the rule. Callers whose call the rule denies see this text.
     #[serde(default, skip_serializing_if = "String::is_empty")]
-    #[cfg_attr(test, ts(as = "Option<String>", optional))]
     pub note: String,
     /// Approvers, only for the effect `ask`: `caller`, `user:NAME`, `group:NAME`, `key:NAME` or `role:ROLE`. Users
     /// approve their own calls only if `caller` is listed. Default: administrators, and the owners of the rule's servers.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    #[cfg_attr(test, ts(as = "Option<Vec<RuleApprover>>", optional))]
     pub approvers: Vec<RuleApprover>,
     /// Only for the effect `ask`: a person must approve, in the form of the MCP client or in the web UI. API keys, tokens,
     /// webhooks and a "yes" in a chat cannot approve.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    #[cfg_attr(test, ts(as = "Option<bool>", optional))]
     pub in_person: bool,
     /// End of the rule. An allow rule that has ended allows nothing, and still closes its servers. Default: no end.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(test, ts(optional))]
     pub expires_at: Option<Timestamp>,
 }
 
@@ -429,7 +414,6 @@ impl NewAccessRule {
 
 /// Question whether a caller may call a tool.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(deny_unknown_fields)]
 pub struct AccessQuestion {
     /// Name of a user or key; `user:NAME` or `key:NAME` if both exist.
@@ -438,17 +422,14 @@ pub struct AccessQuestion {
     pub server: String,
     /// Name of the tool. Without a tool, the answer is about the server's resources and prompts.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(test, ts(optional))]
     pub tool: Option<String>,
     /// Arguments of the call. Without arguments, the answer is whether any call is allowed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(test, ts(type = "unknown", optional))]
     pub arguments: Option<serde_json::Value>,
 }
 
 /// Answer whether a caller may call a tool, with the reason.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct AccessExplanation {
     /// Whether the call is allowed; without arguments in the question, whether any call is allowed.
     pub allowed: bool,
@@ -456,7 +437,6 @@ pub struct AccessExplanation {
     pub reason: String,
     /// Rule that decided, if any.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(test, ts(optional))]
     pub rule: Option<AccessRule>,
     /// Whether the decision depends on arguments that are missing in the question. If so, `rule` contains the
     /// condition.
@@ -464,17 +444,14 @@ pub struct AccessExplanation {
     pub depends_on_arguments: bool,
     /// If no rule allows the call: the allow rules that close the server to all other calls.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    #[cfg_attr(test, ts(as = "Option<Vec<AccessRule>>", optional))]
     pub closed_by: Vec<AccessRule>,
     /// For a user: the keys, clients and accounts that get another decision.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    #[cfg_attr(test, ts(as = "Option<Vec<CredentialDecision>>", optional))]
     pub differing: Vec<CredentialDecision>,
 }
 
 /// The decision for one key, connected client or account of a user.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct CredentialDecision {
     /// Name of the key, or `oauth:` and the name of the account.
     pub name: String,

@@ -284,7 +284,6 @@ travels_as_string!(SecretTemplate);
 
 /// A secret in lists, without its value.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct SecretInfo {
     /// Name of the secret.
     pub name: SecretName,
@@ -293,7 +292,6 @@ pub struct SecretInfo {
     /// Time of the last change of the value.
     pub updated_at: Timestamp,
     /// Last use of the secret, to within a minute.
-    #[cfg_attr(test, ts(optional))]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub last_used_at: Option<Timestamp>,
     /// Servers that use the secret, such as `server/github`; at most 100.
@@ -301,7 +299,6 @@ pub struct SecretInfo {
     pub used_by: Vec<String>,
     /// In the response to a new value: servers that restart or reconnect with the value; at most 100.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    #[cfg_attr(test, ts(optional, as = "Option<Vec<ServerName>>"))]
     pub restarted: Vec<ServerName>,
 }
 
@@ -321,7 +318,6 @@ pub struct SecretsKeyRotation {
 ///
 /// `Debug` hides the value. Nodes never return it.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS))]
 #[serde(transparent)]
 pub struct ClearText(String);
 

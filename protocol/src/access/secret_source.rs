@@ -51,7 +51,6 @@ fn is_part(part: &str) -> bool {
 
 /// Type of a secret source.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "snake_case")]
 pub enum SecretSourceKind {
     /// HashiCorp Vault or OpenBao.
@@ -66,14 +65,12 @@ pub enum SecretSourceKind {
 
 /// A secret source in lists, with its availability.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct SecretSourceInfo {
     /// Name of the source: `corp` for `[secrets.corp]` in `cluster.toml`.
     pub name: String,
     /// Type of the source.
     pub kind: SecretSourceKind,
     /// URL, folder or program of the source; absent for environment variables.
-    #[cfg_attr(test, ts(optional))]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub location: Option<String>,
     /// Paths that references may use.
@@ -81,7 +78,6 @@ pub struct SecretSourceInfo {
     /// Whether the source responds to the node that received the request.
     pub available: bool,
     /// Reason why the source is not available.
-    #[cfg_attr(test, ts(optional))]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub error: Option<String>,
     /// Servers that use secrets of the source, such as `server/github`; at most 100.

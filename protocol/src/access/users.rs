@@ -35,7 +35,6 @@ const ID_MADE_WITHIN_MS: u64 = 60_000;
     strum::Display,
     strum::EnumString,
 )]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "snake_case")]
 #[strum(serialize_all = "snake_case")]
 pub enum UserKind {
@@ -48,7 +47,6 @@ pub enum UserKind {
 
 /// A person or program. All keys and accounts of a user share one list of conversations, at every node.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct User {
     /// ID of the user.
     pub id: UserId,
@@ -67,11 +65,9 @@ pub struct User {
     pub groups: Vec<String>,
     /// Values of the groups claim of the user's accounts, as the authorization server last stated them.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    #[cfg_attr(test, ts(as = "Option<Vec<String>>", optional))]
     pub claims: Vec<String>,
     /// Accounts of the authorization server that are linked to the user.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    #[cfg_attr(test, ts(as = "Option<Vec<LinkedAccount>>", optional))]
     pub accounts: Vec<LinkedAccount>,
     /// Creation time.
     pub created_at: Timestamp,
@@ -100,12 +96,10 @@ impl User {
 
 /// An account, as its authorization server identifies it.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(deny_unknown_fields)]
 pub struct AccountSubject {
     /// Issuer URL of the authorization server, as in the setting `oauth.issuer`. Default: the only one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(test, ts(optional))]
     pub issuer: Option<String>,
     /// Value of the claim that `oauth.subject_claim` names, usually `sub`.
     pub subject: String,
@@ -113,7 +107,6 @@ pub struct AccountSubject {
 
 /// An account of the authorization server that is linked to a user.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct LinkedAccount {
     /// ID of the separate user that the account had before the link.
     pub id: UserId,
@@ -123,7 +116,6 @@ pub struct LinkedAccount {
 
 /// Request to link an account to a user.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(deny_unknown_fields)]
 pub struct NewLinkedAccount {
     /// Name of the user that Troupe created at the first request of the account.
@@ -176,26 +168,21 @@ pub struct ErasedUser {
 
 /// Request for a new user.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(deny_unknown_fields)]
 pub struct NewUser {
     /// Unique name, at most 64 characters.
     pub name: String,
     /// Type: person or program. Default: person.
     #[serde(default)]
-    #[cfg_attr(test, ts(as = "Option<UserKind>", optional))]
     pub kind: UserKind,
     /// Highest role of the user's keys. Default: user.
     #[serde(default = "lowest_role")]
-    #[cfg_attr(test, ts(as = "Option<Role>", optional))]
     pub role: Role,
     /// Groups that the user joins.
     #[serde(default)]
-    #[cfg_attr(test, ts(as = "Option<Vec<String>>", optional))]
     pub groups: Vec<String>,
     /// The account with which the user will sign in.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(test, ts(optional))]
     pub account: Option<AccountSubject>,
 }
 
@@ -205,26 +192,21 @@ fn lowest_role() -> Role {
 
 /// Changes to a user. Absent fields keep their values.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(default, deny_unknown_fields)]
 pub struct UserPatch {
     /// Highest role of the user's keys.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(test, ts(optional))]
     pub role: Option<Role>,
     /// `true` deactivates the user at all nodes; `false` activates the user again.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(test, ts(optional))]
     pub is_deactivated: Option<bool>,
     /// All groups that list the user as a member by name.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(test, ts(optional))]
     pub groups: Option<Vec<String>>,
 }
 
 /// A link that signs a user in once.
 #[derive(Clone, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct UserInvitation {
     /// The link. This response is the only one that contains it.
     pub url: String,
@@ -234,7 +216,6 @@ pub struct UserInvitation {
 
 /// Request for a new group, or for a change of its claims.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(deny_unknown_fields)]
 pub struct NewGroup {
     /// Unique name, at most 64 characters.
@@ -242,25 +223,20 @@ pub struct NewGroup {
     /// Accounts of the authorization server are members if their groups claim has one of these values. Default:
     /// the current values of an existing group.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(test, ts(optional))]
     pub claims: Option<Vec<String>>,
     /// Servers that the members manage. Default: the current servers of an existing group.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(test, ts(optional))]
     pub owns: Option<Vec<String>>,
     /// Whether the members are auditors. Default: the current value of an existing group.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(test, ts(optional))]
     pub audits: Option<bool>,
     /// Whether the members are planners. Default: the current value of an existing group.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(test, ts(optional))]
     pub plans: Option<bool>,
 }
 
 /// A group of users. Access rules name it as `group:NAME`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct Group {
     /// Unique name of the group.
     pub name: String,
@@ -278,19 +254,15 @@ pub struct Group {
 
 /// Parts of an administrator's work that groups give to their members.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct Delegation {
     /// Servers whose settings, access rules and approvals the members manage.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    #[cfg_attr(test, ts(as = "Option<Vec<String>>", optional))]
     pub owns: Vec<String>,
     /// Whether the members are auditors, who read the audit log, the call records and the access rules.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    #[cfg_attr(test, ts(as = "Option<bool>", optional))]
     pub audits: bool,
     /// Whether the members are planners, who export the setup and make dry runs of setup files.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    #[cfg_attr(test, ts(as = "Option<bool>", optional))]
     pub plans: bool,
 }
 
@@ -303,31 +275,25 @@ impl Delegation {
 
 /// Restrictions of a key. The access rules apply as well.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Hash, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(default, deny_unknown_fields)]
 pub struct KeyScope {
     /// Names of permitted servers or virtual servers; `*` stands for any characters in the names of servers. Default:
     /// all servers.
     #[serde(skip_serializing_if = "Vec::is_empty")]
-    #[cfg_attr(test, ts(as = "Option<Vec<String>>", optional))]
     pub servers: Vec<String>,
     /// Names of permitted tools; `*` stands for any characters. Default: all tools, resources and prompts.
     #[serde(skip_serializing_if = "Vec::is_empty")]
-    #[cfg_attr(test, ts(as = "Option<Vec<String>>", optional))]
     pub tools: Vec<String>,
     /// Permit only tools that their servers mark as read-only.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
-    #[cfg_attr(test, ts(as = "Option<bool>", optional))]
     pub read_only: bool,
     /// Names of virtual servers; `*` stands for any characters. The key then works only at the addresses of these
     /// servers.
     #[serde(skip_serializing_if = "Vec::is_empty")]
-    #[cfg_attr(test, ts(as = "Option<Vec<String>>", optional))]
     pub virtual_servers: Vec<String>,
     /// Permit only the provisioning of users and groups at `/scim/v2`. Only administrators create such a key. It has the
     /// role `user`, no owner and no other restriction.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
-    #[cfg_attr(test, ts(as = "Option<bool>", optional))]
     pub scim: bool,
 }
 

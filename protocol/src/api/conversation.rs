@@ -11,7 +11,6 @@ use crate::server::ServerName;
 
 /// A question to the assistant.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(deny_unknown_fields)]
 pub struct AskRequest {
     /// The question.
@@ -19,66 +18,53 @@ pub struct AskRequest {
     /// Conversation to continue. Default: a new conversation, which is not listed and expires a day after its last
     /// question.
     #[serde(default)]
-    #[cfg_attr(test, ts(optional))]
     pub conversation_id: Option<crate::id::ConversationId>,
     /// IDs of documents to attach to the question; at most 16.
     #[serde(default)]
-    #[cfg_attr(test, ts(optional, as = "Option<Vec<DocumentId>>"))]
     pub attachments: Vec<DocumentId>,
     /// Name of the language model that the conversation uses from this question on. Default: the model that the
     /// conversation already uses.
     #[serde(default)]
-    #[cfg_attr(test, ts(optional))]
     pub model: Option<String>,
     /// Time zone and capabilities of the client.
     #[serde(default)]
-    #[cfg_attr(test, ts(optional))]
     pub client: Option<ChatClientInfo>,
 }
 
 /// Request for a new conversation.
 #[derive(Debug, Clone, PartialEq, Default, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct NewConversation {
     /// Title, at most 200 bytes. Default: the beginning of the first question.
     #[serde(default)]
-    #[cfg_attr(test, ts(optional))]
     pub title: Option<String>,
     /// Virtual server whose tools the conversation uses. Default: all tools.
     #[serde(default)]
-    #[cfg_attr(test, ts(optional))]
     pub virtual_server: Option<ServerName>,
     /// Name of the language model that the conversation uses. Default: the default model.
     #[serde(default)]
-    #[cfg_attr(test, ts(optional))]
     pub model: Option<String>,
 }
 
 /// A message to a conversation.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(deny_unknown_fields)]
 pub struct SayRequest {
     /// Text of the message.
     pub text: String,
     /// IDs of documents to attach to the message; at most 16.
     #[serde(default)]
-    #[cfg_attr(test, ts(optional, as = "Option<Vec<DocumentId>>"))]
     pub attachments: Vec<DocumentId>,
     /// Turn that the message replaces, together with all later turns. Turns whose calls may have changed something stay, with
     /// `is_replaced`.
     #[serde(default)]
-    #[cfg_attr(test, ts(optional))]
     pub replaces: Option<TurnId>,
     /// Time zone and capabilities of the client.
     #[serde(default)]
-    #[cfg_attr(test, ts(optional))]
     pub client: Option<ChatClientInfo>,
 }
 
 /// Decision on the calls that a turn has proposed.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(deny_unknown_fields)]
 pub struct ApprovalDecision {
     /// The last turn of the conversation, whose status must be `approval_needed`.
@@ -88,17 +74,14 @@ pub struct ApprovalDecision {
     /// `approval.number` of the turn. With it, the same turn continues. Without it, the decision is a message that begins the
     /// next turn.
     #[serde(default)]
-    #[cfg_attr(test, ts(optional))]
     pub number: Option<u32>,
     /// Positions in `approval.calls`, from 0, of calls that are rejected although the others are approved. Requires `number`.
     #[serde(default)]
-    #[cfg_attr(test, ts(optional, as = "Option<Vec<u32>>"))]
     pub rejected: Vec<u32>,
 }
 
 /// The user's reply to the form of a server.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(deny_unknown_fields)]
 pub struct FormReply {
     /// `form.id` of the call.
@@ -107,13 +90,11 @@ pub struct FormReply {
     pub accepted: bool,
     /// Values of the fields, if the user accepts a form that has a schema.
     #[serde(default)]
-    #[cfg_attr(test, ts(optional, type = "Record<string, unknown>"))]
     pub content: Option<serde_json::Value>,
 }
 
 /// A user's own instructions for the language model. They apply to all conversations of this user.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(deny_unknown_fields)]
 pub struct OwnInstructions {
     /// The instructions, at most 8,192 bytes; empty for none.
@@ -122,7 +103,6 @@ pub struct OwnInstructions {
 
 /// Confirmation that a message was accepted. The answer arrives in the conversation.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct SayAccepted {
     /// Turn that answers the message.
     pub turn_id: TurnId,
@@ -130,29 +110,23 @@ pub struct SayAccepted {
 
 /// Changes to a conversation. Absent fields keep their values.
 #[derive(Debug, Clone, PartialEq, Default, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(deny_unknown_fields)]
 pub struct ConversationPatch {
     /// New title.
     #[serde(default)]
-    #[cfg_attr(test, ts(optional))]
     pub title: Option<String>,
     /// Whether to pin the conversation to the top of the list.
     #[serde(default)]
-    #[cfg_attr(test, ts(optional))]
     pub pinned: Option<bool>,
     /// Virtual server whose tools the conversation uses; `null` for all tools.
     #[serde(default, deserialize_with = "stated", skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(test, ts(optional, type = "string | null"))]
     #[schema(value_type = Option<ServerName>)]
     pub virtual_server: Option<Option<ServerName>>,
     /// Name of the language model that the conversation uses; `null` for the default model.
     #[serde(default, deserialize_with = "stated", skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(test, ts(optional, type = "string | null"))]
     #[schema(value_type = Option<String>)]
     pub model: Option<Option<String>>,
     /// All tools whose calls need no approval in this conversation, as `SERVER/TOOL`.
     #[serde(default)]
-    #[cfg_attr(test, ts(optional))]
     pub allowed_tools: Option<Vec<String>>,
 }

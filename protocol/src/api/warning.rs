@@ -7,7 +7,6 @@ use utoipa::ToSchema;
 
 /// A warning for operators.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct Warning {
     /// Type of the warning, such as `mailbox_growing`.
     pub code: String,
@@ -28,11 +27,9 @@ pub struct Warning {
     pub reason: String,
     /// What most likely removes the cause.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(test, ts(optional))]
     pub remedy: Option<Remedy>,
     /// What must happen after the remedy for the warning to end, such as `the next health check`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(test, ts(optional))]
     pub waits_for: Option<String>,
 }
 
@@ -114,7 +111,6 @@ impl Warning {
 #[derive(
     Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, ToSchema, strum::Display,
 )]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "snake_case")]
 #[strum(serialize_all = "snake_case")]
 pub enum Severity {
@@ -128,7 +124,6 @@ pub enum Severity {
 
 /// What a warning affects, most harmful first.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "snake_case")]
 pub enum WarningScope {
     /// The whole cluster.
@@ -148,7 +143,6 @@ pub enum WarningScope {
 
 /// The main remedy of a warning.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct Remedy {
     /// What a user interface does.
     pub action: RemedyAction,
@@ -158,7 +152,6 @@ pub struct Remedy {
     pub advice: String,
     /// The secret or client of the action. Otherwise the action applies to the subject of the warning.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(test, ts(optional))]
     pub target: Option<String>,
 }
 
@@ -188,7 +181,6 @@ impl Remedy {
 
 /// What a user interface does for a remedy. Treat an unknown action as `manual`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "snake_case")]
 pub enum RemedyAction {
     /// Asks for the value of a secret.

@@ -5,7 +5,6 @@ use utoipa::ToSchema;
 
 /// What was withdrawn after a backup, and stays so after its restore.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct KeptWithdrawals {
     /// Whether the cluster's audit log covers the time since the backup. If not, other withdrawals may be undone.
     pub are_complete: bool,

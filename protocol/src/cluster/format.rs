@@ -18,7 +18,6 @@ use crate::error::{Code, Coded};
 
 /// The format that a node or a cluster can read and write.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(transparent)]
 pub struct ClusterFormat(pub u16);
 

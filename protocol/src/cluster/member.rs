@@ -18,7 +18,6 @@ macro_rules! counter {
     ($(#[$doc:meta])* $name:ident) => {
         $(#[$doc])*
         #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize, ToSchema)]
-        #[cfg_attr(test, derive(ts_rs::TS), ts(as = "u32"))]
         #[serde(transparent)]
         pub struct $name(pub u64);
 
@@ -85,7 +84,6 @@ travels_as_string!(NodeName);
 
 /// Role of a member in the replicated log.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export, rename = "MemberRole"))] // a principal has a role, too
 #[serde(rename_all = "snake_case")]
 #[schema(as = MemberRole)]
 pub enum Role {
@@ -97,7 +95,6 @@ pub enum Role {
 
 /// State of a member in the cluster.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize, ToSchema, strum::Display)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "snake_case")]
 #[strum(serialize_all = "snake_case")]
 pub enum MemberState {
@@ -111,7 +108,6 @@ pub enum MemberState {
 
 /// A node of the cluster.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct Member {
     /// ID of the node.
     pub id: NodeId,

@@ -17,11 +17,9 @@ pub const LABEL_BYTES_MAX: usize = 63;
 
 /// What an operator says about a node.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(default)]
 pub struct NodeLabels {
     /// Labels of the node. A server can require one.
-    #[cfg_attr(test, ts(as = "Vec<String>"))]
     pub labels: BTreeSet<String>,
     /// Zone of the node. Voters and copies of files are spread over zones.
     pub zone: Option<String>,

@@ -9,25 +9,19 @@ use crate::id::NodeId;
 
 /// The state of a node's replicated log. Positions count entries from 1.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct LogStatus {
     /// Term of the leader.
-    #[cfg_attr(test, ts(type = "number"))]
     pub term: u64,
     /// ID of the leader, if this node knows one.
     pub leader: Option<NodeId>,
     /// Position of the last entry in this node's log.
-    #[cfg_attr(test, ts(type = "number"))]
     pub last: u64,
     /// Position of the last entry that this node has applied.
-    #[cfg_attr(test, ts(type = "number"))]
     pub applied: u64,
     /// Position of the last entry in this node's latest snapshot.
-    #[cfg_attr(test, ts(type = "number"))]
     pub snapshot: u64,
     /// Time since a majority last confirmed the leader, in milliseconds. On followers: time since the leader's last
     /// message.
-    #[cfg_attr(test, ts(type = "number"))]
     pub quorum_age_ms: u64,
     /// Number of voters in the latest configuration of this node's log, which follows the roles of the members with a
     /// short delay. During a change, two groups of voters must each have a majority; the smaller group is counted.
@@ -58,7 +52,6 @@ pub struct NodeCompaction {
 
 /// State of a connection to another node.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "snake_case")]
 pub enum LinkState {
     /// The connection is open.
@@ -71,26 +64,20 @@ pub enum LinkState {
 
 /// A connection from this node to another node.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct LinkStatus {
     /// ID of the other node.
     pub node: NodeId,
     /// State of the connection.
     pub state: LinkState,
     /// Last round-trip time in microseconds.
-    #[cfg_attr(test, ts(type = "number | null"))]
     pub round_trip_us: Option<u64>,
     /// Clock of the other node minus the clock of this node, in milliseconds. Accurate to half the round-trip time.
-    #[cfg_attr(test, ts(type = "number | null"))]
     pub clock_skew_ms: Option<i64>,
     /// Bytes sent since the connection opened.
-    #[cfg_attr(test, ts(type = "number"))]
     pub bytes_out: u64,
     /// Bytes received since the connection opened.
-    #[cfg_attr(test, ts(type = "number"))]
     pub bytes_in: u64,
     /// Bytes that were sent and that the other node has not processed yet.
-    #[cfg_attr(test, ts(type = "number"))]
     pub in_flight_bytes: u64,
     /// The version of the protocol between the two nodes.
     pub wire_version: u16,
@@ -102,7 +89,6 @@ pub struct LinkStatus {
 
 /// A member, with the connection from this node to it.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct MemberStatus {
     /// The member itself.
     #[serde(flatten)]
@@ -131,7 +117,6 @@ pub struct MemberStatus {
 
 /// A warning about the cluster.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(tag = "kind", rename_all = "snake_case")]
 pub enum ClusterWarning {
     /// No majority of the voters is reachable: writes are refused, and placed actors are stopped.
@@ -145,14 +130,12 @@ pub enum ClusterWarning {
     /// no entries.
     StateDiffers {
         /// Position of an entry that differs.
-        #[cfg_attr(test, ts(type = "number"))]
         entry: u64,
     },
     /// The replicated state of this node differed from the leader's and was replaced within the last hour. Entries that
     /// only this node had are lost.
     StateReplaced {
         /// Position of an entry that differed.
-        #[cfg_attr(test, ts(type = "number"))]
         entry: u64,
     },
     /// The node cannot reach a majority, although other nodes may have one.
@@ -169,7 +152,6 @@ pub enum ClusterWarning {
         /// ID of the other node.
         node: NodeId,
         /// Difference in milliseconds.
-        #[cfg_attr(test, ts(type = "number"))]
         skew_ms: i64,
     },
     /// Nodes run different versions.
@@ -186,7 +168,6 @@ pub enum ClusterWarning {
 
 /// A member whose release does not support the newest format.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct OutdatedMember {
     /// ID of the member.
     pub node: NodeId,
@@ -200,7 +181,6 @@ pub struct OutdatedMember {
 
 /// The state of the cluster, as seen by one node.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct ClusterStatus {
     /// ID of the node that responds.
     pub node_id: NodeId,

@@ -10,7 +10,6 @@ use crate::time::Timestamp;
 
 /// Something that happened in the cluster.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct ClusterEvent {
     /// ID of the event, ordered by time.
     pub id: String,
@@ -27,17 +26,14 @@ pub struct ClusterEvent {
     /// What a change added or changed, such as `server/shop`, `virtual/desk`, `limit/few` or `guard/cards`. An access rule
     /// is `access/` and its name, if it has one. Only administrators and auditors get limits, guards and rules.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(test, ts(optional))]
     pub object: Option<String>,
     /// The report of a failover.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(test, ts(optional))]
     pub failover: Option<Failover>,
 }
 
 /// Type of an event.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema, strum::Display)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "snake_case")]
 #[strum(serialize_all = "snake_case")]
 pub enum ClusterEventKind {
@@ -53,13 +49,11 @@ pub enum ClusterEventKind {
 
 /// What became of the work of a failed node.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct Failover {
     /// ID of the node.
     pub node: NodeId,
     /// Number of the node's start that ended in the failure.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(test, ts(optional))]
     pub generation: Option<Generation>,
     /// Whether an operator ended the node.
     pub is_drill: bool,
@@ -67,7 +61,6 @@ pub struct Failover {
     pub servers: Vec<String>,
     /// Names of the servers that cannot leave the node, and wait for it. They are not among `servers`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    #[cfg_attr(test, ts(optional, as = "Option<Vec<String>>"))]
     pub servers_waiting: Vec<String>,
     /// Names of the nodes that run these servers now.
     pub moved_to: Vec<String>,
@@ -82,19 +75,15 @@ pub struct Failover {
     /// Number of calls that the failed node had received, and whose outcome is unknown. Calls that began in its last
     /// second may be missing.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(test, ts(optional))]
     pub calls_unknown: Option<u32>,
     /// Number of long calls that came through the failed node and continued on another. No other figure includes them.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(test, ts(optional))]
     pub long_calls_continued: Option<u32>,
     /// Number of long calls whose outcome is unknown. No other figure includes them.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(test, ts(optional))]
     pub long_calls_unknown: Option<u32>,
     /// Whether earlier calls may be missing too, because call records are off or another node did not respond.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    #[cfg_attr(test, ts(as = "Option<bool>", optional))]
     pub has_uncounted_calls: bool,
     /// Whether the figures are final.
     pub is_complete: bool,
@@ -121,13 +110,11 @@ pub struct ClusterEventQuery {
 
 /// A page of events, newest first.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct ClusterEventPage {
     /// The events.
     pub items: Vec<ClusterEvent>,
     /// Cursor of the next page; absent on the last page.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(test, ts(optional))]
     pub next_cursor: Option<String>,
 }
 

@@ -33,7 +33,6 @@ pub struct CallHistoryQuery {
 
 /// The calls of all nodes in a period. Groups with the most calls without a result come first, then the slowest.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct CallHistory {
     /// Start of the first step.
     pub since: Timestamp,
@@ -41,7 +40,6 @@ pub struct CallHistory {
     pub until: Timestamp,
     /// Start of the oldest step of the whole history; absent before the first call.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(test, ts(optional))]
     pub first_call_at: Option<Timestamp>,
     /// Length of a step in seconds.
     pub step_s: u32,
@@ -61,20 +59,15 @@ pub struct CallHistory {
 
 /// The number and duration of calls. Durations leave out refused calls, and are accurate to 5 %.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct CallTotals {
     /// Number of calls.
-    #[cfg_attr(test, ts(type = "number"))]
     pub calls: u64,
     /// Number of calls with the outcome `tool_error` or `lost`.
-    #[cfg_attr(test, ts(type = "number"))]
     pub failed: u64,
     /// Number of calls with the outcome `refused`.
-    #[cfg_attr(test, ts(type = "number"))]
     pub refused: u64,
     /// Number of calls with the outcome `cancelled`.
     #[serde(default)]
-    #[cfg_attr(test, ts(type = "number"))]
     pub cancelled: u64,
     /// Median duration in milliseconds.
     pub p50_ms: Option<f64>,
@@ -84,7 +77,6 @@ pub struct CallTotals {
 
 /// The calls that ended in one step.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct CallStep {
     /// Start of the step.
     pub at: Timestamp,
@@ -95,7 +87,6 @@ pub struct CallStep {
 
 /// The calls of one server, tool, client or error message.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct CallGroup {
     /// The server of a tool or error message; otherwise empty.
     pub server: String,
@@ -105,7 +96,6 @@ pub struct CallGroup {
     #[serde(flatten)]
     pub totals: CallTotals,
     /// Number of calls in equal parts of the period.
-    #[cfg_attr(test, ts(type = "number[]"))]
     pub trend: Vec<u64>,
 }
 

@@ -12,7 +12,6 @@ use crate::time::Timestamp;
 
 /// The nodes, the servers and the warnings of the whole cluster.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct Overview {
     /// The members, by name.
     pub nodes: Vec<NodeOverview>,
@@ -24,7 +23,6 @@ pub struct Overview {
 
 /// A member of the cluster.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct NodeOverview {
     /// ID of the node.
     pub id: NodeId,
@@ -44,18 +42,14 @@ pub struct NodeOverview {
 
 /// The resources and the work of a node. Processor time and memory leave out the processes of servers.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct NodeFigures {
     /// Time since the start, in milliseconds.
-    #[cfg_attr(test, ts(type = "number"))]
     pub uptime_ms: u64,
     /// Processor time since the start, in seconds.
     pub cpu_seconds: Option<f64>,
     /// Resident memory.
-    #[cfg_attr(test, ts(type = "number | null"))]
     pub memory_bytes: Option<u64>,
     /// Free space on the disk of the data folder.
-    #[cfg_attr(test, ts(type = "number | null"))]
     pub disk_free_bytes: Option<u64>,
     /// Number of MCP sessions.
     pub sessions: u32,
@@ -69,7 +63,6 @@ pub struct NodeFigures {
 
 /// Where a server runs.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct ServerPlace {
     /// Name of the server.
     pub name: String,
@@ -84,7 +77,6 @@ pub struct ServerPlace {
 
 /// A warning with what it is about.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct Attention {
     /// The warning.
     #[serde(flatten)]
@@ -99,19 +91,15 @@ pub struct Attention {
     pub client: Option<String>,
     /// ID of a warning about calls, with which a person can dismiss it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(test, ts(optional))]
     pub id: Option<String>,
     /// At most five of the refused clients, the most refused first.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    #[cfg_attr(test, ts(optional, as = "Option<Vec<String>>"))]
     pub clients: Vec<String>,
     /// Error code of most of the calls.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(test, ts(optional))]
     pub cause: Option<String>,
     /// Time of the first call that led to the warning.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(test, ts(optional))]
     pub since: Option<Timestamp>,
 }
 
@@ -133,7 +121,6 @@ impl From<Warning> for Attention {
 
 /// Totals of all actors, and a few of them. The size does not depend on the number of actors.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct ActorSummary {
     /// The running actors that match, by node and kind: the work for callers first, then the most numerous.
     pub kinds: Vec<ActorKindTotals>,
@@ -148,7 +135,6 @@ pub struct ActorSummary {
 
 /// The actors of one kind on one node.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct ActorKindTotals {
     /// ID of the node.
     pub node: NodeId,

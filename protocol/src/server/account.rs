@@ -13,7 +13,6 @@ use crate::upstream::LoginGrant;
 
 /// The account of a person or program at a server. The response never contains a token.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export, optional_fields))]
 pub struct ServerAccount {
     /// The server.
     pub server: ServerName,
@@ -25,7 +24,6 @@ pub struct ServerAccount {
     pub values: Vec<AccountValue>,
     /// Whether Troupe connects the account automatically, with the access token of the caller.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    #[cfg_attr(test, ts(as = "Option<bool>"))]
     pub is_automatic: bool,
     /// Time at which the account was connected.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -35,7 +33,6 @@ pub struct ServerAccount {
     pub renewed_at: Option<Timestamp>,
     /// Whether the login cannot be renewed, because the authorization server issued no refresh token.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    #[cfg_attr(test, ts(as = "Option<bool>"))]
     pub cannot_renew: bool,
     /// Time at which a login that cannot be renewed ends; absent if the authorization server named none.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -48,7 +45,6 @@ pub struct ServerAccount {
 
 /// A value that each person enters for a server.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct AccountValue {
     /// Name of the value, such as `token`.
     pub name: String,
@@ -58,7 +54,6 @@ pub struct AccountValue {
 
 /// Values of an account, such as a token. They are encrypted and never shown again.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(deny_unknown_fields)]
 pub struct AccountValues {
     /// Values by name. Values that the request leaves out stay unchanged.
@@ -67,14 +62,11 @@ pub struct AccountValues {
 
 /// Request for an OAuth login with the caller's own account.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export, optional_fields))]
 #[serde(default, deny_unknown_fields)]
 pub struct AccountLogin {
     /// URL of the node as seen by the browser, such as `http://127.0.0.1:7500`. `edge.public_url` takes precedence.
-    #[cfg_attr(test, ts(as = "Option<String>"))]
     pub origin: String,
     /// Way to log in. Client credentials are for programs and need no browser.
-    #[cfg_attr(test, ts(as = "Option<LoginGrant>"))]
     pub grant: LoginGrant,
     /// ID of the OAuth client. Default: the client with which an administrator has logged in to the server; without
     /// one, Troupe registers a new client.
@@ -85,18 +77,15 @@ pub struct AccountLogin {
     pub client_secret: Option<ClearText>,
     /// Scopes to request. Default: the scopes that the server names.
     #[serde(skip_serializing_if = "Vec::is_empty")]
-    #[cfg_attr(test, ts(as = "Option<Vec<String>>"))]
     pub scopes: Vec<String>,
     /// Further parameters of the authorization request, beside those of the administrator's login: at most 16, and
     /// none of OAuth's own.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
-    #[cfg_attr(test, ts(as = "Option<BTreeMap<String, String>>"))]
     pub parameters: BTreeMap<String, String>,
 }
 
 /// An OAuth login that was started.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export, optional_fields))]
 pub struct AccountLoginStarted {
     /// URL at which the person logs in; absent if the login is complete. Only the browser that started the login can
     /// complete it, once, within ten minutes.

@@ -20,27 +20,23 @@ pub const OFFICIAL_REGISTRY: &str = "https://registry.modelcontextprotocol.io";
 
 /// Request to add or replace a catalogue. Set `url`, `content` or `builtin`.
 #[derive(Clone, Default, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export, optional_fields))]
 #[serde(default, deny_unknown_fields)]
 pub struct NewCatalog {
     /// URL of a registry with the API of the official MCP registry, or of a `.json` or `.jsonl` file.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub url: Option<String>,
     /// HTTP headers for `url`. Each value must refer to a secret, as in `Bearer ${secret:NAME}`.
-    #[cfg_attr(test, ts(as = "Option<BTreeMap<String, ClearText>>"))]
     pub headers: BTreeMap<String, ClearText>,
     /// Text of a file with entries.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub content: Option<String>,
     /// Add the catalogue that is built into Troupe.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
-    #[cfg_attr(test, ts(as = "Option<bool>"))]
     pub builtin: bool,
 }
 
 /// A catalogue.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct Catalog {
     /// Name of the catalogue.
     pub name: ServerName,
@@ -79,7 +75,6 @@ pub struct CatalogEntryQuery {
 
 /// A server in a catalogue.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct CatalogEntry {
     /// Name of the catalogue.
     pub catalog: ServerName,
@@ -104,7 +99,6 @@ pub struct CatalogEntry {
 
 /// All details of an entry.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct CatalogEntryDetail {
     /// The entry as in the list.
     #[serde(flatten)]
@@ -127,7 +121,6 @@ pub struct CatalogEntryDetail {
 
 /// What an installation sets up.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct Setup {
     /// The distribution: `remote`, or a package type such as `npm`.
     pub via: String,
@@ -141,7 +134,6 @@ pub struct Setup {
 
 /// A value that an entry asks for.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct SetupInput {
     /// Name of the input.
     pub name: String,
@@ -164,63 +156,51 @@ pub struct SetupInput {
 
 /// Request to install an entry.
 #[derive(Debug, Clone, Default, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export, optional_fields))]
 #[serde(default, deny_unknown_fields)]
 pub struct Install {
     /// Name of the server on this cluster. Default: derived from the entry.
     pub name: Option<String>,
     /// Values of the entry's inputs, by name. A value can refer to a secret: `${secret:NAME}`.
-    #[cfg_attr(test, ts(as = "Option<BTreeMap<String, ClearText>>"))]
     pub values: BTreeMap<String, ClearText>,
     /// Variables of a process, beside or instead of the entry's. A value can refer to a secret.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
-    #[cfg_attr(test, ts(as = "Option<BTreeMap<String, ClearText>>"))]
     pub env: BTreeMap<String, ClearText>,
     /// Arguments of a process, after those of the entry.
     #[serde(skip_serializing_if = "Vec::is_empty")]
-    #[cfg_attr(test, ts(as = "Option<Vec<String>>"))]
     pub args: Vec<String>,
     /// Sandbox of a process. Default: on, with the permissions of the entry's recipe and of the inputs.
     pub sandbox: Option<SandboxChange>,
     /// Time without calls after which a process stops, in milliseconds; 0 for never. Default: ten minutes.
-    #[cfg_attr(test, ts(optional, type = "number"))]
     pub idle_stop_ms: Option<u64>,
 }
 
 /// Request to replace the version of an installed server.
 #[derive(Debug, Clone, Default, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export, optional_fields))]
 #[serde(default, deny_unknown_fields)]
 pub struct Upgrade {
     /// New version. Default: the latest.
     pub version: Option<String>,
     /// Return to the version, values, arguments and permissions from before the last upgrade.
-    #[cfg_attr(test, ts(as = "Option<bool>"))]
     pub undo: bool,
     /// Bring back the home folders from before the upgrade that is being undone, or that was undone last.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
-    #[cfg_attr(test, ts(as = "Option<bool>"))]
     pub restore_files: bool,
     /// Keep the command of a sandboxed package, and resolve its libraries anew. The server need not be from a catalogue.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
-    #[cfg_attr(test, ts(as = "Option<bool>"))]
     pub libraries: bool,
     /// Time as of which `libraries` resolves them. Default: `upstream.library_age_days_min` ago.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub libraries_as_of: Option<Timestamp>,
     /// Values of inputs to set. Other inputs keep their values.
-    #[cfg_attr(test, ts(as = "Option<BTreeMap<String, ClearText>>"))]
     pub values: BTreeMap<String, ClearText>,
     /// Changes of the sandbox.
     pub sandbox: Option<SandboxChange>,
     /// Test the version and report the changes, but keep the installed version.
-    #[cfg_attr(test, ts(as = "Option<bool>"))]
     pub dry_run: bool,
 }
 
 /// The changes of an upgrade.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct UpgradeReport {
     /// Version before the upgrade.
     pub from: String,
@@ -251,7 +231,6 @@ pub struct UpgradeReport {
 
 /// The difference between two sets.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct Difference {
     /// Items that only the new set has.
     pub added: Vec<String>,
@@ -283,7 +262,6 @@ impl Difference {
 
 /// The entry from which a server was installed.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export, optional_fields))]
 pub struct Origin {
     /// Name of the catalogue.
     pub catalog: ServerName,
@@ -298,7 +276,6 @@ pub struct Origin {
 
 /// A version of an entry, as it was installed.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export, optional_fields))]
 pub struct InstalledVersion {
     /// Version of the entry.
     pub version: String,
@@ -309,7 +286,6 @@ pub struct InstalledVersion {
     pub values: BTreeMap<String, String>,
     /// The path or host for which each value has proposed a permission, by the value's name.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
-    #[cfg_attr(test, ts(as = "Option<BTreeMap<String, String>>"))]
     pub proposed: BTreeMap<String, String>,
     /// For the previous version: the arguments that followed those of the entry.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -321,7 +297,6 @@ pub struct InstalledVersion {
 
 /// An installed server that has a newer version, or whose version the catalogue has withdrawn.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct OutdatedServer {
     /// Name of the server.
     pub server: ServerName,
@@ -337,7 +312,6 @@ pub struct OutdatedServer {
 
 /// Request of a user to have an entry installed.
 #[derive(Debug, Clone, Default, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(default, deny_unknown_fields)]
 pub struct NewInstallRequest {
     /// Why the server is needed.
@@ -346,7 +320,6 @@ pub struct NewInstallRequest {
 
 /// A user's request to install an entry.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct InstallRequest {
     /// Name of the catalogue.
     pub catalog: ServerName,
@@ -364,7 +337,6 @@ pub struct InstallRequest {
 
 /// State of a request to install an entry.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema, strum::Display)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "snake_case")]
 #[strum(serialize_all = "snake_case")]
 pub enum InstallRequestState {

@@ -10,7 +10,6 @@ use utoipa::ToSchema;
 /// A gRPC service. Each unary and server-streaming method becomes a tool. Troupe uses server reflection to find the
 /// methods, unless the request contains descriptors or `.proto` files.
 #[derive(Clone, PartialEq, Default, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export, optional_fields))]
 #[serde(deny_unknown_fields)]
 pub struct GrpcSource {
     /// The URL of the service: `https` for TLS, `http` for a connection without TLS.
@@ -22,11 +21,9 @@ pub struct GrpcSource {
     pub descriptors: Option<String>,
     /// Text of `.proto` files, by the paths under which the files import each other.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
-    #[cfg_attr(test, ts(as = "Option<BTreeMap<String, String>>"))]
     pub protos: BTreeMap<String, String>,
     /// Methods that were left out. Only within the node.
     #[serde(skip)]
-    #[cfg_attr(test, ts(skip))]
     #[schema(ignore)]
     pub notes: Vec<String>,
 }
@@ -40,20 +37,16 @@ impl fmt::Debug for GrpcSource {
 
 /// The descriptors of a gRPC service. The descriptor set itself is stored separately, because entries must be small.
 #[derive(Clone, PartialEq, Eq, Default, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export, optional_fields))]
 pub struct GrpcDescriptors {
     /// First hexadecimal digits of the SHA-256 of the descriptor set in Base64.
     pub digest: String,
     /// Size of the descriptor set in Base64, in bytes.
-    #[cfg_attr(test, ts(type = "number"))]
     pub bytes: u64,
     /// First 20 methods that were left out.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    #[cfg_attr(test, ts(as = "Option<Vec<String>>"))]
     pub notes: Vec<String>,
     /// Descriptor set in Base64. Only until it is stored.
     #[serde(skip)]
-    #[cfg_attr(test, ts(skip))]
     #[schema(ignore)]
     pub text: Option<Arc<str>>,
 }

@@ -7,7 +7,6 @@ use crate::time::Timestamp;
 
 /// How the libraries of a sandboxed package are resolved. Each value has a lock of its own.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export, optional_fields))]
 #[serde(default)]
 pub struct Libraries {
     /// Time after which releases are left out. Default: the installation chooses it.
@@ -15,7 +14,6 @@ pub struct Libraries {
     pub as_of: Option<Timestamp>,
     /// Revision of the server at which an upgrade resolved them anew.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(test, ts(optional, type = "number"))]
     pub revision: Option<u64>,
 }
 
@@ -28,7 +26,6 @@ impl Libraries {
 
 /// The last upgrade of a server, or its undoing.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export, optional_fields))]
 pub struct LastUpgrade {
     /// Time of the upgrade, which also names the snapshot of the home folders.
     pub at: Timestamp,
@@ -41,7 +38,6 @@ pub struct LastUpgrade {
 
 /// The package with which a sandboxed server has answered.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(default)]
 pub struct InstalledPackage {
     /// Name of the package; `null` if the command names it by a URL.
@@ -58,7 +54,6 @@ pub struct InstalledPackage {
 
 /// Reason for the date of an installation's libraries.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "snake_case")]
 pub enum DateSource {
     /// Release 0.4 or an earlier one has installed the package, without a date.

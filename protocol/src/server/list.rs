@@ -29,7 +29,6 @@ pub const SEARCH_CHARS_MAX: usize = 200;
 
 /// A server in a list.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct ServerSummary {
     /// Name of the server.
     pub name: ServerName,
@@ -68,11 +67,9 @@ pub struct ServerSummary {
     pub last_error: Option<String>,
     /// Progress of the server's start; absent after the start.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(test, ts(optional))]
     pub starting: Option<StartProgress>,
     /// Whether the server's process is stopped until the next call; absent while it runs.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    #[cfg_attr(test, ts(optional, as = "Option<bool>"))]
     pub idle: bool,
     /// Labels that group servers.
     pub labels: Vec<String>,
@@ -82,7 +79,6 @@ pub struct ServerSummary {
 
 /// All details of a server.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct ServerDetail {
     /// The server as in the list.
     #[serde(flatten)]
@@ -94,46 +90,36 @@ pub struct ServerDetail {
     pub operation: Operation,
     /// Restrictions of the sandbox on the node that runs the server; absent before its first start in a sandbox.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    #[cfg_attr(test, ts(optional, as = "Option<Vec<Restriction>>"))]
     pub restrictions: Vec<Restriction>,
     /// The latest paths and hosts that the sandbox has refused and still does not allow. Only administrators see them.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    #[cfg_attr(test, ts(optional, as = "Option<Vec<SandboxRefusal>>"))]
     pub refusals: Vec<SandboxRefusal>,
     /// The package of a sandboxed server, once the server has answered. Only administrators see it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(test, ts(optional))]
     pub package: Option<super::InstalledPackage>,
     /// Whether the command names a package without a version, and no sandbox locks it. A failover can then change its version.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    #[cfg_attr(test, ts(optional, as = "Option<bool>"))]
     pub is_unpinned: bool,
     /// In the response to a registration or installation: permissions for its paths and URLs that the sandbox lacks.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(test, ts(optional))]
     pub proposed_permissions: Option<super::Sandbox>,
     /// Nodes of a server that is a process; absent until it has one. Only operators and administrators see them.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(test, ts(optional))]
     pub placement: Option<ServerPlacement>,
     /// What callers share, and the option that changes it; absent once someone has set `sharing`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(test, ts(optional))]
     pub sharing_note: Option<String>,
     /// The same without the option.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(test, ts(optional))]
     pub sharing_effect: Option<String>,
     /// In the response to a change: the number of personal accounts that were given for the former origin or program.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(test, ts(optional))]
     pub accounts_disconnected: Option<u32>,
     /// Registry metadata of the latest version.
     pub official: OfficialMeta,
     /// All published versions, newest first.
     pub versions: Vec<String>,
     /// Number of changes of the entry.
-    #[cfg_attr(test, ts(type = "number"))]
     pub revision: u64,
     /// Time of the registration.
     pub created_at: Timestamp,
@@ -169,7 +155,6 @@ pub struct ServerQuery {
 
 /// A page of a list of servers.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export, optional_fields))]
 pub struct ServerPage {
     /// The servers.
     pub items: Vec<ServerSummary>,
@@ -182,7 +167,6 @@ pub struct ServerPage {
 
 /// Number of servers by status.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct StatusCounts {
     /// All registered servers.
     pub total: u32,

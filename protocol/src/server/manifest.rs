@@ -27,7 +27,6 @@ pub const META_IMPORTED_VALUES: &str = "troupe.registry/imported-values";
 
 /// Describes an MCP server, and how to install, start or reach it.
 #[derive(Debug, Clone, PartialEq, Default, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export, optional_fields))]
 #[serde(rename_all = "camelCase")]
 pub struct ServerJson {
     /// URL of the JSON schema that the manifest follows.
@@ -50,23 +49,18 @@ pub struct ServerJson {
     pub repository: Option<Repository>,
     /// Icons for user interfaces.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    #[cfg_attr(test, ts(as = "Option<Vec<Icon>>"))]
     pub icons: Vec<Icon>,
     /// Packages from which the server can be installed and started.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    #[cfg_attr(test, ts(as = "Option<Vec<Package>>"))]
     pub packages: Vec<Package>,
     /// URLs at which the server is already running.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    #[cfg_attr(test, ts(as = "Option<Vec<Remote>>"))]
     pub remotes: Vec<Remote>,
     /// Extensions by reverse-DNS name.
     #[serde(rename = "_meta", default, skip_serializing_if = "BTreeMap::is_empty")]
-    #[cfg_attr(test, ts(as = "Option<BTreeMap<String, RawJson>>"))]
     pub meta: BTreeMap<String, RawJson>,
     /// Fields that are not part of the schema.
     #[serde(flatten)]
-    #[cfg_attr(test, ts(skip))]
     #[schema(ignore)]
     pub extra: Map<String, Value>,
 }
@@ -112,7 +106,6 @@ impl ServerJson {
 
 /// A tool in a catalogue. Troupe has not connected to the server to verify it.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export, optional_fields))]
 #[serde(rename_all = "camelCase")]
 pub struct AdvertisedTool {
     /// Name of the tool.
@@ -127,7 +120,6 @@ pub struct AdvertisedTool {
 
 /// The source code repository of a server.
 #[derive(Debug, Clone, PartialEq, Default, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export, optional_fields))]
 pub struct Repository {
     /// URL for browsers and git.
     pub url: String,
@@ -141,14 +133,12 @@ pub struct Repository {
     pub subfolder: Option<String>,
     /// Fields that are not part of the schema.
     #[serde(flatten)]
-    #[cfg_attr(test, ts(skip))]
     #[schema(ignore)]
     pub extra: Map<String, Value>,
 }
 
 /// An icon of a server.
 #[derive(Debug, Clone, PartialEq, Default, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export, optional_fields))]
 #[serde(rename_all = "camelCase")]
 pub struct Icon {
     /// URL of the image: https, at most 255 characters.
@@ -158,21 +148,18 @@ pub struct Icon {
     pub mime_type: Option<String>,
     /// Sizes of the image, such as `48x48` or `any`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    #[cfg_attr(test, ts(as = "Option<Vec<String>>"))]
     pub sizes: Vec<String>,
     /// Theme for which the icon is made: `light` or `dark`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub theme: Option<String>,
     /// Fields that are not part of the schema.
     #[serde(flatten)]
-    #[cfg_attr(test, ts(skip))]
     #[schema(ignore)]
     pub extra: Map<String, Value>,
 }
 
 /// A package from which a server can be installed and started.
 #[derive(Debug, Clone, PartialEq, Default, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export, optional_fields))]
 #[serde(rename_all = "camelCase")]
 pub struct Package {
     /// Type of the package registry: `npm`, `pypi`, `oci`, `nuget`, `mcpb`, or another.
@@ -195,19 +182,15 @@ pub struct Package {
     pub transport: PackageTransport,
     /// Arguments of the program that starts the package.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    #[cfg_attr(test, ts(as = "Option<Vec<Argument>>"))]
     pub runtime_arguments: Vec<Argument>,
     /// Arguments of the server.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    #[cfg_attr(test, ts(as = "Option<Vec<Argument>>"))]
     pub package_arguments: Vec<Argument>,
     /// Environment variables of the server.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    #[cfg_attr(test, ts(as = "Option<Vec<KeyValueInput>>"))]
     pub environment_variables: Vec<KeyValueInput>,
     /// Fields that are not part of the schema.
     #[serde(flatten)]
-    #[cfg_attr(test, ts(skip))]
     #[schema(ignore)]
     pub extra: Map<String, Value>,
 }
@@ -216,7 +199,6 @@ pub struct Package {
 #[derive(
     Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize, ToSchema, strum::IntoStaticStr,
 )]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "kebab-case")]
 #[strum(serialize_all = "kebab-case")]
 pub enum TransportKind {
@@ -231,7 +213,6 @@ pub enum TransportKind {
 
 /// The transport of a server that is started from a package.
 #[derive(Debug, Clone, PartialEq, Default, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export, optional_fields))]
 pub struct PackageTransport {
     /// The transport.
     #[serde(rename = "type")]
@@ -242,18 +223,15 @@ pub struct PackageTransport {
     pub url: Option<String>,
     /// HTTP headers to send.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    #[cfg_attr(test, ts(as = "Option<Vec<KeyValueInput>>"))]
     pub headers: Vec<KeyValueInput>,
     /// Fields that are not part of the schema.
     #[serde(flatten)]
-    #[cfg_attr(test, ts(skip))]
     #[schema(ignore)]
     pub extra: Map<String, Value>,
 }
 
 /// A URL at which a server is already running.
 #[derive(Debug, Clone, PartialEq, Default, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export, optional_fields))]
 pub struct Remote {
     /// The transport: `streamable-http` or `sse`.
     #[serde(rename = "type")]
@@ -262,22 +240,18 @@ pub struct Remote {
     pub url: String,
     /// HTTP headers to send.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    #[cfg_attr(test, ts(as = "Option<Vec<KeyValueInput>>"))]
     pub headers: Vec<KeyValueInput>,
     /// Variables for the placeholders in `url`.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
-    #[cfg_attr(test, ts(as = "Option<BTreeMap<String, Input>>"))]
     pub variables: BTreeMap<String, Input>,
     /// Fields that are not part of the schema.
     #[serde(flatten)]
-    #[cfg_attr(test, ts(skip))]
     #[schema(ignore)]
     pub extra: Map<String, Value>,
 }
 
 /// A value in a manifest: given by the author, or entered by the user.
 #[derive(Debug, Clone, PartialEq, Default, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export, optional_fields))]
 #[serde(rename_all = "camelCase")]
 #[schema(no_recursion)]
 pub struct Input {
@@ -312,22 +286,18 @@ pub struct Input {
     pub placeholder: Option<String>,
     /// Allowed values.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    #[cfg_attr(test, ts(as = "Option<Vec<String>>"))]
     pub choices: Vec<String>,
     /// Variables for the placeholders in `value`.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
-    #[cfg_attr(test, ts(as = "Option<BTreeMap<String, Input>>"))]
     pub variables: BTreeMap<String, Input>,
     /// Fields that are not part of the schema.
     #[serde(flatten)]
-    #[cfg_attr(test, ts(skip))]
     #[schema(ignore)]
     pub extra: Map<String, Value>,
 }
 
 /// A header or environment variable.
 #[derive(Debug, Clone, PartialEq, Default, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct KeyValueInput {
     /// Name of the header or variable.
     pub name: String,
@@ -338,7 +308,6 @@ pub struct KeyValueInput {
 
 /// Type of a command-line argument.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "snake_case")]
 pub enum ArgumentKind {
     /// A positional argument.
@@ -350,7 +319,6 @@ pub enum ArgumentKind {
 
 /// A command-line argument.
 #[derive(Debug, Clone, PartialEq, Default, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export, optional_fields))]
 #[serde(rename_all = "camelCase")]
 pub struct Argument {
     /// Type of the argument.

@@ -19,7 +19,6 @@ pub const LATEST: &str = "latest";
 
 /// Status of a version in the registry.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "snake_case")]
 pub enum OfficialStatus {
     /// The version can be used.
@@ -33,7 +32,6 @@ pub enum OfficialStatus {
 
 /// Registry metadata of a version.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "camelCase")]
 pub struct OfficialMeta {
     /// Status of the version.
@@ -50,7 +48,6 @@ pub struct OfficialMeta {
 
 /// One version of a server.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct ServerResponse {
     /// Manifest of the version.
     #[schema(value_type = ServerJson)]
@@ -62,7 +59,6 @@ pub struct ServerResponse {
 
 /// Registry metadata of a [`ServerResponse`].
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct ResponseMeta {
     /// Registry metadata of the version.
     #[serde(rename = "io.modelcontextprotocol.registry/official")]
@@ -71,7 +67,6 @@ pub struct ResponseMeta {
 
 /// A page of versions.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct ServerList {
     /// The versions.
     pub servers: Vec<ServerResponse>,
@@ -81,7 +76,6 @@ pub struct ServerList {
 
 /// Position and size of a page.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export, optional_fields))]
 #[serde(rename_all = "camelCase")]
 pub struct ListMetadata {
     /// Cursor of the next page; absent on the last page.

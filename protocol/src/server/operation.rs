@@ -19,7 +19,6 @@ use crate::time::Timestamp;
 
 /// The settings of a server.
 #[derive(Debug, Clone, PartialEq, Default, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export, optional_fields))]
 pub struct Operation {
     /// Whether the server is enabled. Troupe connects only to enabled servers, checks their health and offers their
     /// tools.
@@ -35,15 +34,12 @@ pub struct Operation {
     pub owner: String,
     /// Call timeout in milliseconds. Default: the node's.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(test, ts(type = "number"))]
     pub call_timeout_ms: Option<u64>,
     /// Start timeout in milliseconds. Default: the node's, with additional time to install packages.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(test, ts(type = "number"))]
     pub start_timeout_ms: Option<u64>,
     /// Callers that share one connection or process.
     #[serde(default, skip_serializing_if = "Sharing::is_shared")]
-    #[cfg_attr(test, ts(as = "Option<Sharing>", optional))]
     pub sharing: Sharing,
     /// Whether someone has set `sharing`. If false, each user has a separate session at a URL that issues session IDs.
     /// Absent for servers that were registered with release 0.3 or an earlier one, or beside such nodes.
@@ -51,11 +47,9 @@ pub struct Operation {
     pub sharing_chosen: Option<bool>,
     /// Names of the client's HTTP headers that the server gets, in lower case.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    #[cfg_attr(test, ts(as = "Option<Vec<String>>"))]
     pub pass_headers: Vec<String>,
     /// Whose account at the server is used for calls.
     #[serde(default, skip_serializing_if = "Accounts::are_shared")]
-    #[cfg_attr(test, ts(as = "Option<Accounts>", optional))]
     pub accounts: Accounts,
     /// Audience of tokens for the server. Troupe then exchanges the access token of a caller for a token with this
     /// audience (RFC 8693), and uses it as the value `token` of the caller's account.
@@ -63,7 +57,6 @@ pub struct Operation {
     pub token_audience: Option<String>,
     /// Call timeouts of single tools in milliseconds, by name. Other tools have the call timeout of the server.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
-    #[cfg_attr(test, ts(as = "Option<BTreeMap<String, u32>>"))]
     pub tool_timeouts_ms: BTreeMap<String, u32>,
     /// Time in milliseconds after which an MCP client gets the answer that its tool call is still running. The call
     /// then continues without its caller. Default: a call ends when its caller leaves.
@@ -71,14 +64,12 @@ pub struct Operation {
     pub answer_within_ms: Option<u32>,
     /// `answer_within_ms` of single tools, by name. Other tools have that of the server.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
-    #[cfg_attr(test, ts(as = "Option<BTreeMap<String, u32>>"))]
     pub tool_answer_within_ms: BTreeMap<String, u32>,
     /// Maximum number of concurrent calls per connection. Default: the node's.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub calls_max: Option<u32>,
     /// Whether a command runs once more for each set of client capabilities. Default: all clients use the same process.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    #[cfg_attr(test, ts(as = "Option<bool>"))]
     pub process_per_capabilities: bool,
     /// Generation of MCP in which the server is called. Absent for a URL without a choice, and for commands that release 0.4 or an earlier one stored.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -91,28 +82,24 @@ pub struct Operation {
     pub sandbox: Option<Sandbox>,
     /// How the libraries of a sandboxed package are resolved.
     #[serde(default, skip_serializing_if = "Libraries::is_default")]
-    #[cfg_attr(test, ts(as = "Option<Libraries>", optional))]
     pub libraries: Libraries,
     /// The last upgrade of a process, which can be undone.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub last_upgrade: Option<LastUpgrade>,
     /// Time without calls after which a process stops, in milliseconds. Default: the process keeps running.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(test, ts(type = "number"))]
     pub idle_stop_ms: Option<u64>,
     /// Name or label of the nodes that may run a process. Default: all nodes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub on: Option<String>,
     /// Whether a process keeps nothing that later calls need. It may then move at any time, and run on several nodes.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    #[cfg_attr(test, ts(as = "Option<bool>"))]
     pub stateless: bool,
     /// Number of processes of a stateless server, each on another node. Default: 1.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub replicas: Option<u32>,
     /// Whether files that Troupe cannot carry bind a process to its node. False for servers that release 0.3 or an earlier one stored.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    #[cfg_attr(test, ts(as = "Option<bool>"))]
     pub stays_with_files: bool,
     /// The data file or folder that the arguments or variables of a command name. Absent if they name none, and for commands that
     /// release 0.4 or an earlier one stored.
@@ -123,7 +110,6 @@ pub struct Operation {
     pub folder: Option<String>,
     /// Names that the server had before, the latest first.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    #[cfg_attr(test, ts(as = "Option<Vec<String>>"))]
     pub former_names: Vec<String>,
     /// Entry of a catalogue from which the server was installed. Only administrators see it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -185,7 +171,6 @@ impl Operation {
     strum::IntoStaticStr,
     strum::EnumString,
 )]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "snake_case")]
 #[strum(serialize_all = "snake_case")]
 pub enum Sharing {
@@ -219,7 +204,6 @@ impl Sharing {
     strum::IntoStaticStr,
     strum::EnumString,
 )]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "snake_case")]
 #[strum(serialize_all = "snake_case")]
 pub enum McpGeneration {
@@ -245,7 +229,6 @@ pub enum McpGeneration {
     strum::IntoStaticStr,
     strum::EnumString,
 )]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "snake_case")]
 #[strum(serialize_all = "snake_case")]
 pub enum Accounts {
@@ -266,7 +249,6 @@ impl Accounts {
 
 /// Transport of a server.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export, optional_fields))]
 #[serde(tag = "type", rename_all = "snake_case")]
 pub enum Transport {
     /// A process that communicates over standard input and output.
@@ -328,27 +310,22 @@ pub enum Transport {
 
 /// The OpenAPI document of a server. The text itself is stored separately, because entries must be small.
 #[derive(Clone, PartialEq, Eq, Default, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export, optional_fields))]
 pub struct OpenApiDocument {
     /// First hexadecimal digits of the text's SHA-256.
     pub digest: String,
     /// Size of the text in bytes.
-    #[cfg_attr(test, ts(type = "number"))]
     pub bytes: u64,
     /// URL from which the document was fetched.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub url: Option<String>,
     /// Tags, beginnings of paths and IDs of the operations that become tools. Default: all.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    #[cfg_attr(test, ts(as = "Option<Vec<String>>"))]
     pub operations: Vec<String>,
     /// Notes on missing credentials, and the first 20 on parts of the document that were left out or changed.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    #[cfg_attr(test, ts(as = "Option<Vec<String>>"))]
     pub notes: Vec<String>,
     /// Text of the document. Only until it is stored.
     #[serde(skip)]
-    #[cfg_attr(test, ts(skip))]
     #[schema(ignore)]
     pub text: Option<Arc<str>>,
 }

@@ -8,7 +8,6 @@ use crate::time::Timestamp;
 
 /// The nodes of a server that is a process, and the state of its files.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct ServerPlacement {
     /// Names of the nodes that run the server.
     pub nodes: Vec<String>,
@@ -33,7 +32,6 @@ pub struct ServerPlacement {
 
 /// The data file or folder that a command names by a path. Without a sandbox, it binds the server to its node.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct DataPath {
     /// What names the path, such as `argument --db-path`; `null` while a secret that may name one is not set.
     pub named_by: Option<String>,
@@ -43,7 +41,6 @@ pub struct DataPath {
 
 /// Request to make another node the home of a server, and to move the server there.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(deny_unknown_fields)]
 pub struct ServerMove {
     /// Name or ID of the node.

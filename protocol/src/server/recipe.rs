@@ -18,7 +18,6 @@ const META_TESTED_AT: &str = "troupe.registry/tested-at";
 
 /// How a well-known server is installed.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(default, deny_unknown_fields)]
 pub struct Recipe {
     /// Category of the server, such as `Databases`.
@@ -35,7 +34,6 @@ pub struct Recipe {
 
 /// The permission that a server gets for the value of an input.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "snake_case")]
 pub enum InputPermission {
     /// Reading the path.

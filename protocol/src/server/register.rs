@@ -20,7 +20,6 @@ use crate::time::Timestamp;
 /// Request to register a server. Set `url`, `command`, `openapi`, `grpc` or `manifest`. With only a manifest, Troupe
 /// uses its remotes and packages.
 #[derive(Debug, Clone, PartialEq, Default, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export, optional_fields))]
 #[serde(deny_unknown_fields)]
 pub struct NewServer {
     /// Name of the server on this cluster. Default: derived from the manifest.
@@ -47,45 +46,37 @@ pub struct NewServer {
     pub grpc: Option<GrpcSource>,
     /// HTTP headers to send.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
-    #[cfg_attr(test, ts(as = "Option<BTreeMap<String, ClearText>>"))]
     pub headers: BTreeMap<String, ClearText>,
     /// Names of the client's HTTP headers to pass on to an MCP server with a URL, at most 16. Credentials are refused.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    #[cfg_attr(test, ts(as = "Option<Vec<String>>"))]
     pub pass_headers: Vec<String>,
     /// Program, for a server that runs as a process. `mcpb` starts an MCP bundle, whose URL is the first argument.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub command: Option<String>,
     /// Arguments of the program.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    #[cfg_attr(test, ts(as = "Option<Vec<String>>"))]
     pub args: Vec<String>,
     /// Working directory of the program.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub cwd: Option<String>,
     /// Additional environment variables.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
-    #[cfg_attr(test, ts(as = "Option<BTreeMap<String, ClearText>>"))]
     pub env: BTreeMap<String, ClearText>,
     /// Official manifest (`server.json`).
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(test, ts(as = "Option<ServerJson>"))]
     pub manifest: Option<Box<ServerJson>>,
     /// Whether to enable the server. Default: enabled, unless the transport or a required value is missing.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub enabled: Option<bool>,
     /// Labels that group servers.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    #[cfg_attr(test, ts(as = "Option<Vec<String>>"))]
     pub labels: Vec<String>,
     /// Call timeout in milliseconds.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(test, ts(type = "number"))]
     pub call_timeout_ms: Option<u64>,
     /// Start timeout in milliseconds: from the start of the process or the first request to the first response. Default:
     /// the node's, and additional time while `npx`, `uvx`, `docker` or another package tool installs the server.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(test, ts(type = "number"))]
     pub start_timeout_ms: Option<u64>,
     /// Callers that share one connection or process. Default: all, but each user has a separate session at a URL that
     /// issues session IDs.
@@ -100,7 +91,6 @@ pub struct NewServer {
     pub token_audience: Option<String>,
     /// Call timeouts of single tools in milliseconds, by name.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
-    #[cfg_attr(test, ts(as = "Option<BTreeMap<String, u32>>"))]
     pub tool_timeouts_ms: BTreeMap<String, u32>,
     /// Time in milliseconds after which an MCP client gets the answer that its tool call is still running. The call
     /// then continues without its caller. Default: a call ends when its caller leaves.
@@ -108,7 +98,6 @@ pub struct NewServer {
     pub answer_within_ms: Option<u32>,
     /// `answer_within_ms` of single tools, by name. Other tools have that of the server.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
-    #[cfg_attr(test, ts(as = "Option<BTreeMap<String, u32>>"))]
     pub tool_answer_within_ms: BTreeMap<String, u32>,
     /// Maximum number of concurrent calls per connection.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -131,7 +120,6 @@ pub struct NewServer {
     pub libraries_as_of: Option<Timestamp>,
     /// Time without calls after which a command stops, in milliseconds. Default: the process keeps running.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(test, ts(type = "number"))]
     pub idle_stop_ms: Option<u64>,
     /// Name or label of the nodes that may run a command. Default: all nodes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -149,7 +137,6 @@ pub struct NewServer {
 
 /// An OpenAPI document (Swagger 2.0, OpenAPI 3.0 to 3.2), with the URL and credentials of the service that it describes.
 #[derive(Clone, PartialEq, Default, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export, optional_fields))]
 #[serde(deny_unknown_fields)]
 pub struct OpenApiSource {
     /// Text of the document in JSON or YAML, at most 32 MiB. A JSON document may also be included as an object.
@@ -158,7 +145,6 @@ pub struct OpenApiSource {
         deserialize_with = "optional_text_or_json",
         skip_serializing_if = "Option::is_none"
     )]
-    #[cfg_attr(test, ts(type = "unknown"))]
     #[schema(value_type = Option<Object>)]
     pub document: Option<String>,
     /// URL from which the document is fetched once.
@@ -173,17 +159,14 @@ pub struct OpenApiSource {
     /// Credentials for the security schemes of the document, by the names of the schemes: a key, a token, or
     /// `USER:PASSWORD`. `null` removes a credential.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
-    #[cfg_attr(test, ts(as = "Option<BTreeMap<String, Option<ClearText>>>"))]
     #[schema(value_type = BTreeMap<String, String>)]
     pub security: BTreeMap<String, Option<ClearText>>,
     /// Parts of the document that were left out. Only within the node.
     #[serde(skip)]
-    #[cfg_attr(test, ts(skip))]
     #[schema(ignore)]
     pub notes: Vec<String>,
     /// Security schemes that operations require and for which `security` has no credential. Only within the node.
     #[serde(skip)]
-    #[cfg_attr(test, ts(skip))]
     #[schema(ignore)]
     pub missing_credentials: Vec<String>,
 }
@@ -197,7 +180,6 @@ impl fmt::Debug for OpenApiSource {
 
 /// Changes to a server. Absent fields keep their values.
 #[derive(Debug, Clone, PartialEq, Default, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export, optional_fields))]
 #[serde(deny_unknown_fields)]
 pub struct ServerPatch {
     /// Title. Publishes a new version of a `local/` manifest; other manifests cannot be changed this way.
@@ -208,7 +190,6 @@ pub struct ServerPatch {
     pub description: Option<String>,
     /// New version of the manifest, with the same name.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(test, ts(as = "Option<ServerJson>"))]
     pub manifest: Option<Box<ServerJson>>,
     /// Whether the server is enabled.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -227,7 +208,6 @@ pub struct ServerPatch {
     pub grpc: Option<GrpcSource>,
     /// HTTP headers to set; `null` removes a header.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
-    #[cfg_attr(test, ts(as = "Option<BTreeMap<String, Option<ClearText>>>"))]
     #[schema(value_type = BTreeMap<String, String>)]
     pub headers: BTreeMap<String, Option<ClearText>>,
     /// Names of the client's HTTP headers to pass on to an MCP server with a URL. Replaces all names.
@@ -244,7 +224,6 @@ pub struct ServerPatch {
     pub cwd: Option<String>,
     /// Environment variables to set; `null` removes a variable.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
-    #[cfg_attr(test, ts(as = "Option<BTreeMap<String, Option<ClearText>>>"))]
     #[schema(value_type = BTreeMap<String, String>)]
     pub env: BTreeMap<String, Option<ClearText>>,
     /// Labels of the server. Replaces all labels.
@@ -255,11 +234,9 @@ pub struct ServerPatch {
     pub owner: Option<String>,
     /// Call timeout in milliseconds; 0 for the node's default.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(test, ts(type = "number"))]
     pub call_timeout_ms: Option<u64>,
     /// Start timeout in milliseconds; 0 for the node's default.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(test, ts(type = "number"))]
     pub start_timeout_ms: Option<u64>,
     /// Callers that share one connection or process.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -273,7 +250,6 @@ pub struct ServerPatch {
     /// Call timeouts of single tools in milliseconds, by name; 0 for the timeout of the server. Other tools keep their
     /// timeouts.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
-    #[cfg_attr(test, ts(as = "Option<BTreeMap<String, u32>>"))]
     pub tool_timeouts_ms: BTreeMap<String, u32>,
     /// Time in milliseconds after which an MCP client gets the answer that its tool call is still running; 0 turns this
     /// off.
@@ -281,7 +257,6 @@ pub struct ServerPatch {
     pub answer_within_ms: Option<u32>,
     /// `answer_within_ms` of single tools, by name; 0 for that of the server. Other tools keep their times.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
-    #[cfg_attr(test, ts(as = "Option<BTreeMap<String, u32>>"))]
     pub tool_answer_within_ms: BTreeMap<String, u32>,
     /// Maximum number of concurrent calls per connection; 0 for the node's default.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -300,7 +275,6 @@ pub struct ServerPatch {
     pub sandbox: Option<SandboxChange>,
     /// Time without calls after which a command stops, in milliseconds; 0 keeps the process running.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(test, ts(type = "number"))]
     pub idle_stop_ms: Option<u64>,
     /// Name or label of the nodes that may run a command; empty for all nodes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -315,7 +289,6 @@ pub struct ServerPatch {
 
 /// Format of an import.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema, strum::IntoStaticStr)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "snake_case")]
 #[strum(serialize_all = "snake_case")]
 pub enum ImportFormat {
@@ -331,7 +304,6 @@ pub enum ImportFormat {
 
 /// Request to import servers.
 #[derive(Clone, PartialEq, Default, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export, optional_fields))]
 #[serde(deny_unknown_fields)]
 pub struct ImportSource {
     /// Format of the content. Default: detected.
@@ -339,24 +311,20 @@ pub struct ImportSource {
     pub format: Option<ImportFormat>,
     /// Text of the file. A JSON document may also be included as an object.
     #[serde(deserialize_with = "text_or_json")]
-    #[cfg_attr(test, ts(type = "unknown"))]
     #[schema(value_type = Object)]
     pub content: String,
     /// Return the report without changing anything.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    #[cfg_attr(test, ts(as = "Option<bool>"))]
     pub dry_run: bool,
     /// Names of manually registered servers that may be replaced by entries of the file. Other manually registered
     /// servers stay as they are.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    #[cfg_attr(test, ts(as = "Option<Vec<ServerName>>"))]
     pub replace: Vec<ServerName>,
     /// Absolute path of the project's folder on the node's machine, to which relative paths in the file refer.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub folder: Option<String>,
     /// Run the commands in the sandbox, where they can read the paths and reach the URLs in their entries.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    #[cfg_attr(test, ts(as = "Option<bool>"))]
     pub sandbox: bool,
 }
 
@@ -391,7 +359,6 @@ impl fmt::Debug for ImportSource {
 
 /// Result of an import.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct ImportReport {
     /// Number of servers that were added or changed.
     pub imported: u32,
@@ -400,7 +367,6 @@ pub struct ImportReport {
     pub skipped: u32,
     /// Names of the skipped servers on this cluster.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    #[cfg_attr(test, ts(optional, as = "Option<Vec<ServerName>>"))]
     pub skipped_names: Vec<ServerName>,
     /// Entries that could not be imported.
     pub rejected: Vec<RejectedImport>,
@@ -410,21 +376,17 @@ pub struct ImportReport {
     pub names: Vec<ServerName>,
     /// Names of imported servers that were registered before and have changed.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    #[cfg_attr(test, ts(optional, as = "Option<Vec<ServerName>>"))]
     pub updated_names: Vec<ServerName>,
     /// Names of imported servers that are disabled.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    #[cfg_attr(test, ts(optional, as = "Option<Vec<ServerName>>"))]
     pub disabled_names: Vec<ServerName>,
     /// Secrets that the servers need and that must be set.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    #[cfg_attr(test, ts(optional, as = "Option<Vec<MissingSecret>>"))]
     pub missing_secrets: Vec<MissingSecret>,
 }
 
 /// A secret that imported servers need and that must be set.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export, optional_fields))]
 pub struct MissingSecret {
     /// Name of the secret.
     pub name: SecretName,
@@ -437,7 +399,6 @@ pub struct MissingSecret {
 
 /// An entry that could not be imported.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct RejectedImport {
     /// Position of the entry in the import, from 0.
     pub index: u32,
@@ -449,7 +410,6 @@ pub struct RejectedImport {
 
 /// A note on a changed or omitted part of an imported entry.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct ImportNote {
     /// Position of the entry in the import, from 0.
     pub index: u32,

@@ -2,8 +2,8 @@
 import { here } from "./address";
 import { get, problemOf } from "./api";
 import type { Turn } from "./types";
-import type { FetchStep } from "./wire/FetchStep";
-import type { ModelShelf } from "./wire/ModelShelf";
+import type { FetchStep } from "./types";
+import type { ModelShelf } from "./types";
 
 const RUNTIME = "onnxruntime";
 /** What each feature needs. */

@@ -3,7 +3,6 @@
 use serde_json::value::to_raw_value;
 use serde_json::{Value, json};
 use troupe_protocol::access::Principal;
-use troupe_protocol::mcp::extensions;
 use troupe_protocol::mcp::{Descriptor, Era, ListKind, extensions, method};
 use troupe_protocol::server::{Audience, ServerName};
 use troupe_protocol::upstream::UpstreamInfo;

@@ -13,6 +13,7 @@ mod sentences;
 mod settings;
 mod setup_file;
 mod tools;
+mod web_types;
 
 use std::path::{Path, PathBuf};
 
@@ -26,14 +27,18 @@ fn in_repository(path: &str) -> PathBuf {
 fn compare_or_write(file: &str, source: &str, page: &str) {
     let (introduction, sections) = page.split_once("\n## ").unwrap();
     let page = format!("{introduction}\n<!-- Generated from {source}: {WRITE} -->\n\n## {sections}");
-    let path = in_repository("docs/reference").join(file);
+    compare_or_write_file(&format!("docs/reference/{file}"), source, &page);
+}
+
+fn compare_or_write_file(file: &str, source: &str, page: &str) {
+    let path = in_repository(file);
     if std::env::var_os("TROUPE_TEST_WRITE").is_some() {
         std::fs::write(path, page).unwrap();
         return;
     }
     assert!(
         std::fs::read_to_string(path).is_ok_and(|written| written == page),
-        "docs/reference/{file} differs from {source}; to write the page, run: {WRITE}"
+        "{file} differs from {source}; to write it, run: {WRITE}"
     );
 }
 

@@ -13,7 +13,7 @@
   import { toasts } from "$lib/toasts.svelte";
   import { TONES, toneOf } from "$lib/tone";
   import type { Attention } from "$lib/types";
-  import type { RemedyAction } from "$lib/wire/RemedyAction";
+  import type { RemedyAction } from "$lib/types";
 
   let { warning, ondialog }: { warning: Attention; ondialog: () => void } = $props();
 

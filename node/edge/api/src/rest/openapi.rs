@@ -9,6 +9,8 @@ use axum::{
 use http::{HeaderMap, Method, header};
 use troupe_edge::auth::SESSION_COOKIE;
 use troupe_edge::rules::{Access, access_of};
+use troupe_protocol::api::MemberCommand;
+use troupe_protocol::call_record::CallRecordQuery;
 use troupe_protocol::{access::Role, error::Problem};
 use utoipa::{
     PartialSchema, ToSchema,
@@ -53,9 +55,10 @@ pub fn preamble() -> OpenApi {
     let mut info = Info::new("Troupe", env!("CARGO_PKG_VERSION"));
     info.description = Some(CONVENTIONS.to_owned());
     let mut components = Components::new();
-    components
-        .schemas
-        .insert(Problem::name().into_owned(), Problem::schema());
+    // No operation has these as its body.
+    add_schema::<Problem>(&mut components);
+    add_schema::<CallRecordQuery>(&mut components);
+    add_schema::<MemberCommand>(&mut components);
     let key = SecurityScheme::Http(HttpBuilder::new().scheme(HttpAuthScheme::Bearer).build());
     let session = SecurityScheme::ApiKey(ApiKey::Cookie(ApiKeyValue::new(SESSION_COOKIE)));
     components.add_security_scheme("key", key);
@@ -69,6 +72,12 @@ pub fn preamble() -> OpenApi {
         .components(Some(components))
         .security(Some(either))
         .build()
+}
+
+fn add_schema<T: ToSchema>(components: &mut Components) {
+    let mut schemas = vec![(T::name().into_owned(), T::schema())];
+    T::schemas(&mut schemas);
+    components.schemas.extend(schemas);
 }
 
 /// The complete document. Every operation can respond with a problem document, and names the required role.

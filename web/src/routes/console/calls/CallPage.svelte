@@ -11,8 +11,8 @@
   import { callAgain } from "$lib/offers";
   import { polled } from "$lib/polled.svelte";
   import { session } from "$lib/session.svelte";
-  import type { CallExplanation } from "$lib/wire/CallExplanation";
-  import type { Decider } from "$lib/wire/Decider";
+  import type { CallExplanation } from "$lib/types";
+  import type { Decider } from "$lib/types";
   import JsonView from "../../../components/JsonView.svelte";
   import Loaded from "../../../components/Loaded.svelte";
   import StatusBadge from "../../../components/StatusBadge.svelte";

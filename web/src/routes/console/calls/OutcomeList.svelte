@@ -7,7 +7,7 @@
   import { polled } from "$lib/polled.svelte";
   import { session } from "$lib/session.svelte";
   import { type Sort, type SortKey, sorted } from "$lib/sort";
-  import type { ToolOutcomes } from "$lib/wire/ToolOutcomes";
+  import type { ToolOutcomes } from "$lib/types";
   import Confirm from "../../../components/Confirm.svelte";
   import Empty from "../../../components/Empty.svelte";
   import Pending from "../../../components/Pending.svelte";
