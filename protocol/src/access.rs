@@ -298,7 +298,11 @@ impl Principal {
     /// The key, if it is restricted and shares its identity with a user or another key, whose data it must not reach.
     pub fn confined_key(&self) -> Option<KeyId> {
         let shares_identity = self.user.is_some() || self.acts_for.is_some();
-        self.key_id.filter(|_| self.is_restricted && shares_identity)
+        if self.is_restricted && shares_identity {
+            self.key_id
+        } else {
+            None
+        }
     }
 
     /// Whether this is the identity of the principal, or of a user that was linked to it.

@@ -44,7 +44,11 @@ pub fn is_relative(text: &str) -> bool {
 }
 
 fn value_of(word: &str) -> &str {
-    let option = word.split_once('=').filter(|_| word.starts_with('-'));
+    let option = if word.starts_with('-') {
+        word.split_once('=')
+    } else {
+        None
+    };
     option.map_or(word, |(_, value)| value)
 }
 

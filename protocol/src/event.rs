@@ -261,7 +261,8 @@ mod tests {
 
     /// The positions of the records, which must give the steps back.
     fn positions(steps: &[FlowEvent]) -> Vec<usize> {
-        let (mut positions, mut read) = (Vec::new(), Vec::new());
+        let mut positions = Vec::new();
+        let mut read = Vec::new();
         for (position, record) in StepsRecord::pack(steps) {
             let stored = serde_json::to_string(&record).unwrap();
             read.extend(serde_json::from_str::<StepsRecord>(&stored).unwrap().unpack());

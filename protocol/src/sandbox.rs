@@ -143,12 +143,11 @@ impl SandboxSupport {
             "only system files, the own package, a private home and allowed paths (Landlock ABI {})",
             self.landlock_abi
         );
-        let attributes = match self.has_namespaces {
-            true => "other files are invisible (mount namespace)",
-            false => {
-                "without namespaces, a server can see the names and sizes of other files, and change the \
+        let attributes = if self.has_namespaces {
+            "other files are invisible (mount namespace)"
+        } else {
+            "without namespaces, a server can see the names and sizes of other files, and change the \
                  permissions and times of files that belong to the node's user"
-            }
         };
         let hosts = match (self.has_namespaces, has_hosts) {
             (true, _) => "TCP connections only to allowed hosts (network namespace)",
@@ -161,12 +160,11 @@ impl SandboxSupport {
                  open at every address; only programs that honour HTTPS_PROXY reach their hosts (upstream.sandbox_proxy)"
             }
         };
-        let processes = match self.has_own_processes {
-            true => "other processes are invisible (process namespace)",
-            false => {
-                "no signals or access to other processes. Without a process namespace, a server cannot create process \
+        let processes = if self.has_own_processes {
+            "other processes are invisible (process namespace)"
+        } else {
+            "no signals or access to other processes. Without a process namespace, a server cannot create process \
                  groups, and a browser needs --allow-read /proc, which shows the command lines of other processes"
-            }
         };
         let sockets = match (self.landlock_abi >= Self::UNIX_SOCKETS_ABI, self.has_namespaces) {
             (true, _) => "no UDP or Unix sockets of other programs",
@@ -179,15 +177,15 @@ impl SandboxSupport {
                  Unix sockets, which Chromium needs"
             }
         };
-        let package = match self.has_overlay {
-            true => "a server's changes to its package go to a private layer (overlayfs)",
-            false => {
-                "without overlayfs, a server changes a private copy of its package; for personal accounts, the package is read-only"
-            }
+        let package = if self.has_overlay {
+            "a server's changes to its package go to a private layer (overlayfs)"
+        } else {
+            "without overlayfs, a server changes a private copy of its package; for personal accounts, the package is read-only"
         };
-        let temporary = match self.has_namespaces {
-            true => "a private /tmp and /dev/shm",
-            false => "a private folder in TMPDIR; without namespaces, a server cannot use /tmp and /dev/shm",
+        let temporary = if self.has_namespaces {
+            "a private /tmp and /dev/shm"
+        } else {
+            "a private folder in TMPDIR; without namespaces, a server cannot use /tmp and /dev/shm"
         };
         vec![
             restriction("files", true, &files),

@@ -351,7 +351,8 @@ pub struct SetupReport {
 impl SetupReport {
     /// The report as lines of text.
     pub fn in_words(&self, is_dry_run: bool) -> String {
-        let (mut text, mut counts) = (String::new(), [0; 3]);
+        let mut text = String::new();
+        let mut counts = [0; 3];
         let mut line = |line: String| text.extend([escaped(&line), "\n".to_owned()]);
         for change in &self.changes {
             let (kind, mark) = match change.action {
@@ -360,7 +361,9 @@ impl SetupReport {
                 SetupAction::Remove => (2, '-'),
             };
             counts[kind] += 1;
-            let (table, name, mut fields) = (&change.table, &change.name, change.fields.iter().peekable());
+            let table = &change.table;
+            let name = &change.name;
+            let mut fields = change.fields.iter().peekable();
             let renamed = fields.next_if(|first| first.field == "name");
             line(match renamed.and_then(|renamed| renamed.from.as_deref()) {
                 Some(old) => format!("> {table} {} -> {name}", old.trim_matches('"')),

@@ -26,7 +26,11 @@ pub fn shortened_between_words(text: &str, chars_max: usize) -> String {
         return text.to_owned();
     };
     let kept = &text[..end];
-    let last_space = kept.rfind(char::is_whitespace).filter(|_| !next.is_whitespace());
+    let last_space = if !next.is_whitespace() {
+        kept.rfind(char::is_whitespace)
+    } else {
+        None
+    };
     format!("{}…", kept[..last_space.unwrap_or(end)].trim_end())
 }
 
@@ -113,9 +117,10 @@ pub fn nearest<'a>(word: &str, candidates: impl Iterator<Item = &'a str>) -> Opt
 /// Quotes a word for a shell if needed.
 pub fn quoted(word: &str) -> String {
     let is_plain = |c: char| c.is_alphanumeric() || "-_./@:+,%".contains(c);
-    match !word.is_empty() && word.chars().all(is_plain) {
-        true => word.to_owned(),
-        false => format!("'{}'", word.replace('\'', r"'\''")),
+    if !word.is_empty() && word.chars().all(is_plain) {
+        word.to_owned()
+    } else {
+        format!("'{}'", word.replace('\'', r"'\''"))
     }
 }
 

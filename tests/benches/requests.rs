@@ -25,12 +25,14 @@ async fn compare(
     (name, mut case): (&str, impl AsyncFnMut(usize) -> Duration),
     (baseline_name, mut baseline): (&str, impl AsyncFnMut(usize) -> Duration),
 ) {
-    let (mut times, mut baselines) = (Vec::new(), Vec::new());
+    let mut times = Vec::new();
+    let mut baselines = Vec::new();
     for round in 0..rounds {
         times.push(case(round).await);
         baselines.push(baseline(round).await);
     }
-    let (median, baseline) = (percentile(&mut times, 50), percentile(&mut baselines, 50));
+    let median = percentile(&mut times, 50);
+    let baseline = percentile(&mut baselines, 50);
     let ratio = median.div_duration_f64(baseline);
     println!("{name}: {median:.1?}; {baseline_name}: {baseline:.1?}; {ratio:.1} times (medians of {rounds})");
 }
@@ -61,14 +63,16 @@ async fn start() {
 
 async fn idle() {
     let node = Node::start().await;
-    let (mut resident_mib, mut cpu_ms) = (Vec::new(), Vec::new());
+    let mut resident_mib = Vec::new();
+    let mut cpu_ms = Vec::new();
     for _ in 0..5 {
         let before = process::cpu_ms(node.pid());
         tokio::time::sleep(Duration::from_secs(3)).await;
         cpu_ms.push(process::cpu_ms(node.pid()) - before);
         resident_mib.push(process::resident_bytes(node.pid()) >> 20);
     }
-    let (resident_mib, cpu_ms) = (percentile(&mut resident_mib, 50), percentile(&mut cpu_ms, 50));
+    let resident_mib = percentile(&mut resident_mib, 50);
+    let cpu_ms = percentile(&mut cpu_ms, 50);
     println!("idle node: {resident_mib} MiB resident, {cpu_ms} ms of processor time in 3 s (medians of 5)");
 }
 

@@ -184,7 +184,9 @@ impl Scenario {
         if self.is_modern {
             request = request.header("mcp-method", method);
         }
-        if let Some(name) = name.filter(|_| self.is_modern) {
+        if self.is_modern
+            && let Some(name) = name
+        {
             request = request.header("mcp-name", name);
         }
         let answer = request.send().await.expect("an answer");

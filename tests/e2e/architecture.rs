@@ -5,6 +5,8 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
+use regex::Regex;
+
 fn root() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR"))
         .parent()
@@ -526,6 +528,24 @@ fn files_stay_readable() {
             "{} has {lines} lines of code: split it",
             path.display()
         );
+    }
+}
+
+/// clippy has no lints for these two. The phrasebook and the readers of files are frozen.
+#[test]
+fn statements_are_plain() {
+    let two_values =
+        Regex::new(r"let \([a-z_0-9, ]+\) =\s+\([^(),;]*(\([^()]*\)[^(),;]*)*,").expect("a pattern");
+    assert!(two_values.is_match("let (mut a, b) = (c.d(1, 2), e);"));
+    assert!(!two_values.is_match("let (a, b) = (0..9).zip(c, d);"));
+    let is_frozen = |folder: &String| folder.ends_with("/phrasebook") || folder.ends_with("/reading");
+    for folder in crates("").into_iter().filter(|folder| !is_frozen(folder)) {
+        let folder = format!("{folder}/src");
+        assert_absent(&folder, &[".filter(|_|"], "use `if` for a condition");
+        for (path, code) in sources(&folder) {
+            let found = two_values.find(&code).map(|found| found.as_str());
+            assert_eq!(found, None, "{}: use one `let` for each value", path.display());
+        }
     }
 }
 

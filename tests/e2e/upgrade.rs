@@ -135,7 +135,8 @@ async fn ask(api: &Api) -> Result<Value, String> {
     let request = api.request(reqwest::Method::POST, "/api/v1/ask").json(&question);
     let answer = request.timeout(ANSWERED_WITHIN).send().await;
     let answer = answer.map_err(|error| format!("no answer: {error:?}"))?;
-    let (status, text) = (answer.status(), answer.text().await);
+    let status = answer.status();
+    let text = answer.text().await;
     let text = text.map_err(|error| format!("half an answer: {error:?}"))?;
     if !status.is_success() {
         return Err(format!("{status}: {text}"));
@@ -146,7 +147,8 @@ async fn ask(api: &Api) -> Result<Value, String> {
 /// Asks questions at one node after the other; one that fails is asked once more at the next node.
 fn questions(apis: &[Api], expected: &Value) -> Load<Vec<Attempt>> {
     Load::start(1, QUESTION_PAUSE, |_, pace| {
-        let (apis, expected) = (apis.to_vec(), expected.clone());
+        let apis = apis.to_vec();
+        let expected = expected.clone();
         async move {
             let mut attempts = Vec::new();
             for number in 0usize.. {
@@ -262,7 +264,8 @@ async fn stored_servers_return_to_their_nodes_and_keep_their_files() {
     let mut cluster = options.program(released()).start(3).await;
     cluster
         .explained(async |cluster: &mut Cluster| {
-            let (api, mut places) = (cluster.nodes[0].api.clone(), Vec::new());
+            let api = cluster.nodes[0].api.clone();
+            let mut places = Vec::new();
             for (name, options) in &servers {
                 cluster.nodes[0]
                     .add_server_with(name, options, &notes::command(name))

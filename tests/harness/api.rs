@@ -117,7 +117,8 @@ impl Answer {
     /// Sends the request and reads the answer; panics when none comes.
     pub async fn of(request: RequestBuilder) -> Self {
         let response = request.send().await.expect("the node answers");
-        let (status, headers) = (response.status().as_u16(), response.headers().clone());
+        let status = response.status().as_u16();
+        let headers = response.headers().clone();
         let text = response.text().await.expect("the answer arrives whole");
         Self {
             status,
@@ -136,9 +137,9 @@ impl Answer {
                 .rev()
                 .find_map(|line| line.strip_prefix("data: {"))
         };
-        let text = match last_event().filter(|_| is_stream) {
-            Some(event) => format!("{{{event}"),
-            None => self.text.clone(),
+        let text = match last_event() {
+            Some(event) if is_stream => format!("{{{event}"),
+            _ => self.text.clone(),
         };
         serde_json::from_str(&text).unwrap_or_else(|error| panic!("{error} in {self:?}"))
     }

@@ -18,7 +18,8 @@ pub fn path() -> PathBuf {
 
 /// The lines of that file.
 pub fn text() -> String {
-    let (path, mut text) = (path(), String::new());
+    let path = path();
+    let mut text = String::new();
     let read = std::fs::File::open(&path).and_then(|mut file| match path.extension() {
         Some(extension) if extension == "gz" => GzDecoder::new(file).read_to_string(&mut text),
         _ => file.read_to_string(&mut text),

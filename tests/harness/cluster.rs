@@ -165,7 +165,9 @@ impl Cluster {
             }
             None => (lasting_address(), lasting_address()),
         };
-        if let Some(folder) = self.options.founder_data.clone().filter(|_| node == 0) {
+        if node == 0
+            && let Some(folder) = self.options.founder_data.clone()
+        {
             options = options.data(folder);
         }
         if let Some(machines) = &self.options.machines {

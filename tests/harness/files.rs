@@ -143,7 +143,8 @@ struct Packed {
 
 /// An archive of these files. The checksums of those that are deflated are wrong.
 fn zip(files: &[(&str, Packed)]) -> Vec<u8> {
-    let (mut archive, mut directory) = (Vec::new(), Vec::new());
+    let mut archive = Vec::new();
+    let mut directory = Vec::new();
     for (name, file) in files {
         let packed = &file.bytes;
         let start = archive.len() as u32;

@@ -34,7 +34,8 @@ impl Forward {
     /// As [`Self::of`], over a line with this round-trip time.
     pub fn distant(listener: TcpListener, to: &str, round_trip: Duration) -> Self {
         let connections = Arc::new(AtomicUsize::new(0));
-        let (counted, to) = (Arc::clone(&connections), to.to_owned());
+        let counted = Arc::clone(&connections);
+        let to = to.to_owned();
         let serving = tokio::spawn(async move {
             let mut passing = JoinSet::new();
             while let Ok((mut near, _)) = listener.accept().await {
@@ -44,7 +45,8 @@ impl Forward {
                 counted.fetch_add(1, Ordering::Relaxed);
                 passing.spawn(async move {
                     near.set_nodelay(true).and(far.set_nodelay(true))?;
-                    let ((from_near, to_near), (from_far, to_far)) = (near.split(), far.split());
+                    let (from_near, to_near) = near.split();
+                    let (from_far, to_far) = far.split();
                     let delay = round_trip / 2;
                     tokio::try_join!(pass(from_near, to_far, delay), pass(from_far, to_near, delay))
                 });

@@ -127,10 +127,17 @@ async fn register(Json(wanted): Json<Value>) -> Response {
 /// The person in the parameter `login` agrees at once.
 async fn authorize(State(service): State<Arc<Service>>, Query(query): Query<Fields>) -> Response {
     let [back, state, person] = ["redirect_uri", "state", "login"].map(|name| query.get(name));
-    let (Some(back), Some(state), Some(person)) = (back, state, person) else {
+    let Some(back) = back else {
         return StatusCode::BAD_REQUEST.into_response();
     };
-    let (code, issuer) = (service.issue("code", person), &service.origin);
+    let Some(state) = state else {
+        return StatusCode::BAD_REQUEST.into_response();
+    };
+    let Some(person) = person else {
+        return StatusCode::BAD_REQUEST.into_response();
+    };
+    let code = service.issue("code", person);
+    let issuer = &service.origin;
     Redirect::to(&format!("{back}?code={code}&state={state}&iss={issuer}")).into_response()
 }
 

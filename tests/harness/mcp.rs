@@ -91,7 +91,8 @@ pub async fn connect_sse<Handler: ClientHandler>(
     let endpoint = events.event().await.expect("the event `endpoint`");
     let (_, post_to) = endpoint.split_once("data: ").expect("an address");
     let post_to = Url::parse(url).expect("a URL").join(post_to).expect("an address");
-    let (client, key) = (http_client(), key.to_owned());
+    let client = http_client();
+    let key = key.to_owned();
     let to_server = sink::unfold((), move |(), message: ClientJsonRpcMessage| {
         let sent = client
             .post(post_to.clone())

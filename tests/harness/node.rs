@@ -379,7 +379,8 @@ impl Node {
     }
 
     async fn ready(&mut self, started: Instant) {
-        let (listen, data) = (self.listen, self.data());
+        let listen = self.listen;
+        let data = self.data();
         let child = self.child.as_mut().expect("just started");
         let ready = node::wait_ready(child, listen, &data, &http_client(), READY_WITHIN).await;
         let ready_at = ready.unwrap_or_else(|error| panic!("{error}:\n{}", tail(&self.log_path())));

@@ -63,7 +63,8 @@ fn command(part: &str, program: &str, arguments: &[&str]) -> Option<CommandLine>
 /// `llama-server` with the small language model, on this port of 127.0.0.1.
 pub fn llama_server(port: u16) -> Option<CommandLine> {
     let model = fetched("planner", "models/qwen2.5-coder-0.5b-instruct-q4_k_m.gguf")?;
-    let (model, port) = (model.display().to_string(), port.to_string());
+    let model = model.display().to_string();
+    let port = port.to_string();
     let arguments = [
         "--model",
         &model,
@@ -459,7 +460,8 @@ pub fn glazyr_runtime(devtools: &str, port: u16, answers: bool) -> Option<Comman
 /// A Qdrant server that keeps its points in this folder and lets in who knows the key.
 pub fn qdrant(folder: &Path, port: u16, key: &str) -> Option<CommandLine> {
     let script = tests_folder().join("servers/qdrant.py").display().to_string();
-    let (folder, port) = (folder.display().to_string(), port.to_string());
+    let folder = folder.display().to_string();
+    let port = port.to_string();
     command("qdrant", "qdrant/bin/python", &[&script, &folder, &port, key])
 }
 

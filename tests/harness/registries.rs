@@ -26,7 +26,8 @@ impl Registries {
     }
 
     async fn of_script(script: &str) -> Option<Self> {
-        let (programs, address) = (parts::sandbox()?, free_address());
+        let programs = parts::sandbox()?;
+        let address = free_address();
         let line = ["python3", script, &address.port().to_string()].map(str::to_owned);
         let path = std::env::var("PATH").unwrap_or_default();
         Some(Self {

@@ -74,7 +74,8 @@ impl Scene {
         journal_server: &str,
         settings: &Value,
     ) -> Vec<(Journal, String)> {
-        let (node, mut added) = (&self.cluster.nodes[self.cluster.any_live()], Vec::new());
+        let node = &self.cluster.nodes[self.cluster.any_live()];
+        let mut added = Vec::new();
         for name in (0..servers).map(|number| format!("shared-{number}")) {
             let journal = Journal::new(self.folder.path(), &name);
             let command = journal.command(journal_server, &name);

@@ -208,7 +208,8 @@ fn events(
     let says = move |text: String| event(json!({ "index": 0, "delta": { "content": text } }));
     let ends = move |reason: &str| event(json!({ "index": 0, "delta": {}, "finish_reason": reason }));
     futures::stream::unfold(0, move |step| {
-        let (scene, question) = (Arc::clone(&scene), question.clone());
+        let scene = Arc::clone(&scene);
+        let question = question.clone();
         async move {
             let piece = match (has_result, step) {
                 (false, 0) => {
@@ -256,10 +257,8 @@ async fn answer(State(scene): State<Arc<Scene>>, Json(message): Json<Value>) -> 
         ] }),
         "tools/call" => {
             let params = &message["params"];
-            let (tool, order) = (
-                params["name"].as_str().unwrap_or_default(),
-                &params["arguments"]["order"],
-            );
+            let tool = params["name"].as_str().unwrap_or_default();
+            let order = &params["arguments"]["order"];
             *scene
                 .calls
                 .lock()

@@ -120,8 +120,10 @@ async fn serve(stream: TcpStream, seen: Arc<Seen>) {
 
 /// The next request. Nothing when the connection ended.
 async fn request(stream: &mut BufReader<TcpStream>) -> Option<Request> {
-    let (mut line, mut traceparent) = (String::new(), None);
-    let (mut first, mut length) = (String::new(), 0);
+    let mut line = String::new();
+    let mut traceparent = None;
+    let mut first = String::new();
+    let mut length = 0;
     loop {
         line.clear();
         if stream.read_line(&mut line).await.ok()? == 0 {

@@ -29,7 +29,8 @@ pub struct Vault {
 impl Vault {
     /// Starts a server; nothing if tests without it are allowed.
     pub async fn start() -> Option<Self> {
-        let (address, certificates) = (free_address(), tempfile::tempdir().expect("a folder"));
+        let address = free_address();
+        let certificates = tempfile::tempdir().expect("a folder");
         let line = parts::vault(address, certificates.path())?;
         let process = Command::new(&line[0])
             .args(&line[1..])

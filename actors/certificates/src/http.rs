@@ -49,13 +49,15 @@ impl HttpClient for AuthorityClient {
         &self,
         request: http::Request<BodyWrapper<Bytes>>,
     ) -> Pin<Box<dyn Future<Output = Result<BytesResponse, Error>> + Send>> {
-        let (client, requested_delay) = (self.client.clone(), Arc::clone(&self.requested_delay));
+        let client = self.client.clone();
+        let requested_delay = Arc::clone(&self.requested_delay);
         Box::pin(async move {
             let (head, body) = request.into_parts();
             let body = body.collect().await.map_err(other)?.to_bytes();
             let request = reqwest::Request::try_from(http::Request::from_parts(head, body)).map_err(other)?;
             let mut response = client.execute(request).await.map_err(other)?;
-            let (status, headers) = (response.status(), response.headers().clone());
+            let status = response.status();
+            let headers = response.headers().clone();
             if status.is_client_error() || status.is_server_error() {
                 *requested_delay.lock() = retry_after(&headers, SystemTime::now());
             }

@@ -227,10 +227,8 @@ impl Acme {
     async fn install(&mut self) -> Result<(), ActorError> {
         let record = self.authority.record()?;
         let target = &self.parts.target;
-        if let Some(failure) = record
-            .error
-            .as_ref()
-            .filter(|_| record.error != self.record.error)
+        if record.error != self.record.error
+            && let Some(failure) = record.error.as_ref()
         {
             target.report(failure.clone());
         }

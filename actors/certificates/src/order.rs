@@ -188,7 +188,8 @@ impl Authority {
         let hosts = self.settings.hosts.clone();
         let begun = self.update(RecordBatch::default(), |record| {
             if record.attempted != hosts {
-                (record.failures, record.attempted) = (0, hosts);
+                record.failures = 0;
+                record.attempted = hosts;
             }
             record.order = None;
             record.failures = record.failures.saturating_add(1);

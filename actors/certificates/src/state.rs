@@ -51,7 +51,8 @@ pub fn next_step(record: &AcmeRecord, settings: &AcmeSettings, is_usable: bool, 
 }
 
 fn renewal_time(certificate: &IssuedCertificate) -> Timestamp {
-    let (from, to) = (certificate.valid_from.unix_ms(), certificate.expires_at.unix_ms());
+    let from = certificate.valid_from.unix_ms();
+    let to = certificate.expires_at.unix_ms();
     Timestamp::from_unix_ms(to - (to - from) / RENEWAL_PART)
 }
 
@@ -103,7 +104,8 @@ mod tests {
 
     #[test]
     fn certificates_are_renewed_after_two_thirds_of_their_validity() {
-        let (record, wanted) = (issued(&["a"]), settings(&["a"]));
+        let record = issued(&["a"]);
+        let wanted = settings(&["a"]);
         assert_eq!(next_step(&record, &wanted, true, day(59)), Step::Wait);
         assert_eq!(next_step(&record, &wanted, true, day(60)), Step::Order);
         assert_eq!(

@@ -326,7 +326,8 @@ impl EnrolDesk for Admission {
     ) -> BoxFuture<'static, Result<EnrolGrant, Refusal>> {
         let admission = self.clone();
         Box::pin(async move {
-            let (node, name) = (applicant.node, applicant.name.clone());
+            let node = applicant.node;
+            let name = applicant.name.clone();
             let decided = admission.decide(token, key, applicant).await;
             match &decided {
                 Ok(_) => tracing::info!(%node, %name, "a node joined the cluster"),

@@ -90,7 +90,7 @@ impl ClusterContext {
     /// Zero for a single node, which waits for no other.
     pub fn stall_tolerance(&self) -> Duration {
         let has_others = self.view.load().membership.members.len() > 1;
-        let reach = self.reach.get().filter(|_| has_others);
+        let reach = if has_others { self.reach.get() } else { None };
         reach.map_or(Duration::ZERO, |reach| reach.stall_tolerance)
     }
 
@@ -144,7 +144,7 @@ impl ClusterContext {
     /// The way to another member.
     pub fn reach_of(&self, node: NodeId) -> Result<&Reach, ClusterError> {
         let is_member = self.view.load().membership.members.contains_key(&node);
-        let reach = self.reach.get().filter(|_| is_member);
+        let reach = if is_member { self.reach.get() } else { None };
         reach.ok_or_else(|| ClusterError::NodeNotFound(node.to_string()))
     }
 

@@ -217,7 +217,8 @@ async fn announce(parts: &EntranceParts) {
 
 /// Has the log say which labels this node has, as soon as all members know labels.
 async fn announce_labels(parts: EntranceParts) {
-    let (mut memberships, id) = (parts.log.membership(), parts.own.id);
+    let mut memberships = parts.log.membership();
+    let id = parts.own.id;
     loop {
         let membership = Arc::clone(&memberships.borrow_and_update());
         let known = membership.labels.get(&id).cloned().unwrap_or_default();

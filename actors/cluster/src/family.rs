@@ -145,7 +145,8 @@ pub(super) fn entry(store: &Store) -> Result<TypedTree<Entry>, StoreError> {
 #[boxed_future]
 pub async fn start(parts: ClusterParts) -> Result<StartedCluster, ClusterStartError> {
     let (identity, entry) = enter(&parts).await?;
-    let (system, path) = (parts.system.clone(), parts.path.clone());
+    let system = parts.system.clone();
+    let path = parts.path.clone();
     let node_id = parts.record.id;
     let NodeLinks {
         handle: links,
@@ -340,7 +341,8 @@ fn serve(
 }
 
 fn connectivity_child(parts: &ClusterParts, handle: &ClusterHandle) -> ChildSpec {
-    let (path, settings) = (parts.path.child("connectivity"), &parts.settings);
+    let path = parts.path.child("connectivity");
+    let settings = &parts.settings;
     let noticed_within = settings.lease.lasts.max(settings.detection.silent_after);
     connectivity::child(&parts.system, path, handle.clone(), noticed_within)
 }

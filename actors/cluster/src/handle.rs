@@ -225,7 +225,8 @@ impl ClusterHandle {
     ) -> Result<EntityStream<Q::Partial, Q::Response>, ClusterError> {
         let question = encoded(question)?;
         let (parts, received) = mpsc::channel(PARTS_WAITING_MAX);
-        let (shared, address) = (self.shared.clone(), address.clone());
+        let shared = self.shared.clone();
+        let address = address.clone();
         let answer = async move { shared.ask(&address, question, deadline, Some(parts)).await };
         Ok(EntityStream::new(received, Box::pin(answer)))
     }

@@ -55,10 +55,8 @@ mod tests {
     async fn a_long_text_arrives_whole_in_pieces_that_fit_into_messages() {
         let text = "ä1€".repeat(100_000);
         let (parts, mut received) = Parts::channel();
-        let (end, sent) = (
-            send_ahead(text.clone(), &parts, |piece| piece).await,
-            received.len(),
-        );
+        let end = send_ahead(text.clone(), &parts, |piece| piece).await;
+        let sent = received.len();
         let mut whole = String::new();
         for _ in 0..sent {
             let bytes = received.recv().await.unwrap();

@@ -101,9 +101,11 @@ impl ClusterContext {
 
 /// Answers other nodes once this one shows as many entries of the log as they have applied.
 pub(super) fn serve(handle: &ClusterHandle, log: &LogHandle) {
-    let (shared, log) = (handle.shared.downgrade(), log.clone());
+    let shared = handle.shared.downgrade();
+    let log = log.clone();
     handle.serve(rpc::WAIT_FOR_APPLIED, move |wanted, context| {
-        let (shared, mut applied) = (shared.clone(), log.applied());
+        let shared = shared.clone();
+        let mut applied = log.applied();
         async move {
             let has_applied = applied.wait_for(|applied| *applied >= wanted);
             let is_stopping = || ServiceError::new(Code::NoQuorum, "this node is stopping");

@@ -38,7 +38,8 @@ impl EnrolDesk for Reception {
         key: KeyFingerprint,
         applicant: Applicant,
     ) -> BoxFuture<'static, Result<EnrolGrant, Refusal>> {
-        let (admitted, node) = (applicant.node, self.cluster.upgrade());
+        let admitted = applicant.node;
+        let node = self.cluster.upgrade();
         let granted = self.admission.admit(token, key, applicant);
         Box::pin(async move {
             let grant = granted.await?;

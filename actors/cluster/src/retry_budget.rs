@@ -49,9 +49,10 @@ impl RetryBudget {
 
     /// As [`wait`](Self::wait), with another pause. A new owner ends the pause.
     pub async fn wait_at_most(&mut self, pause: Duration) -> bool {
-        let retry_budget = match self.cluster.holds_lease() {
-            true => self.cluster.with_failover(PATIENCE),
-            false => PATIENCE_WITHOUT_LEASE,
+        let retry_budget = if self.cluster.holds_lease() {
+            self.cluster.with_failover(PATIENCE)
+        } else {
+            PATIENCE_WITHOUT_LEASE
         };
         let until = (self.began + retry_budget).min(self.deadline.instant());
         let now = Instant::now();

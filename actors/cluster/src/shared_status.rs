@@ -128,7 +128,9 @@ impl SharedStatus {
         let kept = self.kept.lock();
         let is_beginning = since.life != self.life || since.version < kept.forgotten;
         let after = if is_beginning { 0 } else { since.version };
-        let (mut bytes, mut version, mut entries) = (0, after, Vec::new());
+        let mut bytes = 0;
+        let mut version = after;
+        let mut entries = Vec::new();
         for (number, (key, text)) in kept.by_version.range(after + 1..) {
             if bytes >= PAGE_BYTES_MAX {
                 break;
@@ -222,7 +224,8 @@ pub async fn read_all(cluster: ClusterHandle, rpc: StatusRpc, reader: Arc<dyn Re
 }
 
 fn others_alive(cluster: &ClusterHandle) -> HashSet<NodeId> {
-    let (membership, own) = (cluster.membership(), cluster.node_id());
+    let membership = cluster.membership();
+    let own = cluster.node_id();
     let alive = membership
         .members
         .values()
@@ -332,7 +335,8 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn a_reader_of_a_former_process_or_of_forgotten_changes_starts_over() {
-        let (old, new) = (SharedStatus::default(), SharedStatus::default());
+        let old = SharedStatus::default();
+        let new = SharedStatus::default();
         old.publish("a", String::new());
         let read = old.next(Since::default(), soon()).await.now;
         assert!(new.next(read, soon()).await.is_beginning);

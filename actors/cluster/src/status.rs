@@ -22,7 +22,11 @@ impl ClusterHandle {
     /// The members that this node has lost while it has no majority: their links have been down for longer than the
     /// detection of a failure takes. With a majority, the membership in the log says which members are down.
     pub fn lost_members(&self) -> BTreeSet<NodeId> {
-        let reach = self.shared.reach.get().filter(|_| !self.holds_lease());
+        let reach = if !self.holds_lease() {
+            self.shared.reach.get()
+        } else {
+            None
+        };
         let Some(reach) = reach else {
             return BTreeSet::new();
         };

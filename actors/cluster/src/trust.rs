@@ -44,7 +44,8 @@ pub(super) struct Trust {
 impl Trust {
     /// Continues with the trust that remains from before this start.
     pub async fn restore(cluster: ClusterHandle, store: &Store, bound: Duration) -> Result<Self, StoreError> {
-        let (tree, now) = (tree(store)?, clock::now());
+        let tree = tree(store)?;
+        let now = clock::now();
         let caught_up_at = tree.get(KEY)?;
         if caught_up_at.is_none() && !cluster.is_sole_voter() {
             // Earlier releases stored no time.
@@ -69,7 +70,8 @@ impl Trust {
     }
 
     async fn round(&self) -> Result<(), LogError> {
-        let (began_ns, began_at) = (running_ns(), clock::now());
+        let began_ns = running_ns();
+        let began_at = clock::now();
         if self.cluster.is_sole_voter() {
             self.set(began_ns, self.bound);
             return Ok(());

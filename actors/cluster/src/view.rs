@@ -94,7 +94,10 @@ impl View {
 
     /// Whether this node owned the address at each epoch before the current one that is not cleared yet.
     fn is_entitled_beforehand(&self, address: &Address) -> bool {
-        let (Some(oldest), Some((_, earlier))) = (self.owners.first(), self.owners.split_last()) else {
+        let Some(oldest) = self.owners.first() else {
+            return false;
+        };
+        let Some((_, earlier)) = self.owners.split_last() else {
             return false;
         };
         let owned_at = |owners: &Arc<Owners>| owners.owner(address, self.node_id) == Some(self.node_id);

@@ -56,7 +56,8 @@ impl Future for Timer<'_> {
     type Output = ();
 
     fn poll(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<()> {
-        let (timers, deadline) = (self.timers, self.deadline);
+        let timers = self.timers;
+        let deadline = self.deadline;
         let sleep = self.sleep.get_or_insert_with(|| timers.take(deadline));
         sleep.as_mut().poll(context)
     }
@@ -82,7 +83,8 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn a_reused_timer_keeps_each_deadline() {
-        let (timers, second) = (Timers::default(), Duration::from_secs(1));
+        let timers = Timers::default();
+        let second = Duration::from_secs(1);
         let given_up = timers.until(Instant::now() + 10 * second);
         assert!(tokio::time::timeout(4 * second, given_up).await.is_err());
         for (wait, seconds) in [(10, 10), (2, 2), (0, 0), (7, 7)] {
@@ -95,9 +97,11 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn concurrent_requests_have_a_timer_each() {
-        let (timers, second) = (Timers::default(), Duration::from_secs(1));
+        let timers = Timers::default();
+        let second = Duration::from_secs(1);
         let began = Instant::now();
-        let (long, short) = (timers.until(began + 9 * second), timers.until(began + 3 * second));
+        let long = timers.until(began + 9 * second);
+        let short = timers.until(began + 3 * second);
         let short = async {
             short.await;
             began.elapsed().as_secs()

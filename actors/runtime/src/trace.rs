@@ -227,7 +227,8 @@ impl TraceStore {
         cause: Option<SpanId>,
         step: Step<'a>,
     ) -> OpenSpan<'a> {
-        let (exporter, decided) = (self.exporter.get(), cause.map(decision_of));
+        let exporter = self.exporter.get();
+        let decided = cause.map(decision_of);
         let is_sampled = match exporter {
             Some(exporter) => exporter.samples(correlation_id, decided),
             // Other nodes may export the trace.

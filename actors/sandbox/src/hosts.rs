@@ -31,12 +31,12 @@ impl FromStr for HostRule {
 
     fn from_str(text: &str) -> Result<Self, String> {
         let invalid = || format!("has {text:?}; use {FORMS}");
-        let (host, port) = match text.rsplit_once(':').filter(|_| !text.ends_with(']')) {
-            Some((host, port)) => (
+        let (host, port) = match text.rsplit_once(':') {
+            Some((host, port)) if !text.ends_with(']') => (
                 host,
                 Some(port.parse().ok().filter(|port| *port > 0).ok_or_else(invalid)?),
             ),
-            None => (text, None),
+            _ => (text, None),
         };
         let (in_domain, name) = host.strip_prefix("*.").map_or((false, host), |name| (true, name));
         let pattern = match Host::parse(name.trim_end_matches('.')).map_err(|_| invalid())? {
@@ -54,7 +54,10 @@ impl FromStr for HostRule {
 
 /// Whether a rule matches `HOST:PORT`.
 pub(crate) fn covers(rule: &str, authority: &str) -> bool {
-    let (Ok(rule), Some((host, port))) = (rule.parse::<HostRule>(), authority.rsplit_once(':')) else {
+    let Ok(rule) = rule.parse::<HostRule>() else {
+        return false;
+    };
+    let Some((host, port)) = authority.rsplit_once(':') else {
         return false;
     };
     let host = host.trim_matches(['[', ']']);

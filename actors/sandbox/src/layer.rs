@@ -43,11 +43,13 @@ pub(crate) fn is_written(path: &Path, metadata: &Metadata) -> bool {
 
 /// All paths within a folder, each folder before its content. Links are not followed.
 pub(crate) fn entries(root: &Path) -> io::Result<Vec<(PathBuf, Metadata)>> {
-    let (mut entries, mut folders) = (Vec::new(), vec![PathBuf::new()]);
+    let mut entries = Vec::new();
+    let mut folders = vec![PathBuf::new()];
     while let Some(folder) = folders.pop() {
         for entry in fs::read_dir(root.join(&folder))? {
             let entry = entry?;
-            let (path, metadata) = (folder.join(entry.file_name()), entry.metadata()?);
+            let path = folder.join(entry.file_name());
+            let metadata = entry.metadata()?;
             if entries.len() == ENTRIES_MAX {
                 return Err(io::Error::other(format!("it has more than {ENTRIES_MAX} files")));
             }

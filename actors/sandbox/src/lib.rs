@@ -145,7 +145,9 @@ impl Refusal {
 
 impl fmt::Display for Refusal {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let (action, kind, value) = (self.action(), self.kind(), self.subject());
+        let action = self.action();
+        let kind = self.kind();
+        let value = self.subject();
         write!(
             f,
             "the sandbox does not allow {action}; to allow it, set --allow-{kind} {value}"

@@ -61,7 +61,8 @@ impl Setups {
             .parts
             .store
             .follow(&[access::TREES, troupe_registry::TREES, &OTHER_TREES[..]].concat());
-        let (mut draft, this) = (self.draft().await?, self.clone());
+        let mut draft = self.draft().await?;
+        let this = self.clone();
         let order = Order {
             files,
             source: request.source.clone(),
@@ -74,9 +75,10 @@ impl Setups {
             let before = draft.export();
             let digest = digest::of_files(&order, &wanted);
             let (before, renamed) = this.rename_in(&mut draft, before, &wanted, &order)?;
-            let wanted = match order.files.have_masks() {
-                true => redaction::restored(&wanted, &before).map_err(|faults| order.files.error(&faults))?,
-                false => wanted,
+            let wanted = if order.files.have_masks() {
+                redaction::restored(&wanted, &before).map_err(|faults| order.files.error(&faults))?
+            } else {
+                wanted
             };
             Ok::<_, SetupError>(PlanInput {
                 draft,
@@ -103,7 +105,8 @@ impl Setups {
         {
             return Err(SetupError::PlanChanged);
         }
-        let (mut has_new_descriptions, mut notes) = (false, Vec::new());
+        let mut has_new_descriptions = false;
+        let mut notes = Vec::new();
         for (name, server) in wanted
             .servers
             .iter_mut()
@@ -113,7 +116,8 @@ impl Setups {
                 let described = describe(server.clone()).await;
                 let described =
                     described.map_err(|error| order.files.error(&[Fault::at(&["servers", name], error)]))?;
-                (server.openapi, server.grpc) = (described.openapi, described.grpc);
+                server.openapi = described.openapi;
+                server.grpc = described.grpc;
                 notes.extend(stand_in_for_document(name, server));
                 has_new_descriptions = true;
             }
@@ -146,7 +150,11 @@ impl Setups {
         if request.strict {
             acceptance::apply(&mut plan.report, &request.accept, &accepted);
         }
-        let changed = changes.drain().filter(|_| !request.dry_run).and_then(conflict_of);
+        let changed = if !request.dry_run {
+            changes.drain().and_then(conflict_of)
+        } else {
+            None
+        };
         changed.map_or(Ok(plan), |conflict| Err(WriteError::Conflict(conflict).into()))
     }
 
@@ -172,7 +180,8 @@ impl Setups {
     /// # Errors
     /// When the write fails.
     pub async fn commit(&self, plan: &mut Plan) -> Result<(), SetupError> {
-        let (parts, mut batch) = (&self.parts, std::mem::take(&mut plan.batch));
+        let parts = &self.parts;
+        let mut batch = std::mem::take(&mut plan.batch);
         if !batch.is_empty() {
             batch.append(plan.draft.registry.store_descriptions().await?);
             parts.store.write_whole(batch).await?;
@@ -220,7 +229,9 @@ fn check_request(request: &ApplySetup) -> Result<(), SetupError> {
     }
     // A failed or slow `>` leaves an empty file.
     let is_empty = |file: &&SetupFile| file.text.trim_start_matches('\u{feff}').trim().is_empty();
-    if let Some(file) = request.files.iter().find(is_empty).filter(|_| request.prune) {
+    if request.prune
+        && let Some(file) = request.files.iter().find(is_empty)
+    {
         return Err(SetupError::Invalid(format!(
             "{} is empty; to prune all that it had, write a comment into it",
             file.name

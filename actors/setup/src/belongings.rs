@@ -24,9 +24,11 @@ impl Setups {
     /// # Errors
     /// When the write fails.
     pub async fn set_user_aside(&self, user: &User) -> Result<(), SetupError> {
-        let (parts, mut writes) = (&self.parts, 1);
+        let parts = &self.parts;
+        let mut writes = 1;
         loop {
-            let (sealer, format) = (parts.sealer.clone(), parts.registry.cluster_format());
+            let sealer = parts.sealer.clone();
+            let format = parts.registry.cluster_format();
             let node = parts.registry.node();
             let mut draft = RegistryDraft::read(&parts.store, sealer, parts.capacity, format, node).await?;
             draft.set_user_aside(user)?;
@@ -120,7 +122,8 @@ impl Setups {
         for (id, offer) in &draft.restores {
             let mut words = self.belongings_in_words(offer);
             words.push(format!("as removed at {}", offer.at));
-            let (field, to) = ("restored".to_owned(), Some(json!(words.join(", ")).to_string()));
+            let field = "restored".to_owned();
+            let to = Some(json!(words.join(", ")).to_string());
             add_field(
                 report,
                 id,

@@ -17,9 +17,10 @@ pub(super) const FINDINGS_SHOWN_MAX: usize = 20;
 pub(super) type Objects = BTreeMap<Id, Value>;
 
 pub(super) fn objects_of(setup: &Setup) -> Objects {
-    let (Value::Object(tables), mut objects) = (json!(setup), Objects::new()) else {
+    let Value::Object(tables) = json!(setup) else {
         return Objects::new();
     };
+    let mut objects = Objects::new();
     for (table, content) in tables {
         match content {
             Value::Object(named) if !SINGLE_TABLES.contains(&table.as_str()) => {
@@ -38,7 +39,9 @@ pub(super) fn objects_of(setup: &Setup) -> Objects {
 pub(super) fn between(before: &Objects, after: &Objects) -> Vec<SetupChange> {
     let ids: BTreeSet<&Id> = before.keys().chain(after.keys()).collect();
     let change_of = |id: &Id| {
-        let (from, to, mut fields) = (before.get(id), after.get(id), Vec::new());
+        let from = before.get(id);
+        let to = after.get(id);
+        let mut fields = Vec::new();
         let action = match (from, to) {
             _ if from == to => return None,
             (None, _) => SetupAction::Add,

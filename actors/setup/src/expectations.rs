@@ -116,7 +116,8 @@ impl Transition<'_> {
         report: &mut SetupReport,
     ) -> Vec<String> {
         let mut already_broken = Vec::new();
-        let (mut failed, mut notes) = (Vec::new(), Vec::from_iter(take_changes(report)));
+        let mut failed = Vec::new();
+        let mut notes = Vec::from_iter(take_changes(report));
         for (name, verdict) in self.verdicts_after(&wanted.expectations) {
             if let Verdict::Broken(reason) = verdict {
                 let line = |text| files.in_words(&Fault::at(&[TABLE, &name], text));
@@ -241,7 +242,8 @@ impl Transition<'_> {
 
     /// A server of the expectation, if all of them ran before and now wait for secrets.
     fn stopped_server(&self, expectation: &Expectation) -> Option<String> {
-        let (setup, name) = (self.after.setup, expectation.server.as_str());
+        let setup = self.after.setup;
+        let name = expectation.server.as_str();
         let mut servers = vec![name];
         if let Some(definition) = setup.virtual_servers.get(name)
             && !setup.servers.contains_key(name)

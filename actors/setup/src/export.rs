@@ -13,9 +13,11 @@ impl Setups {
     /// When no majority is reachable, or the store cannot read.
     pub async fn export(&self) -> Result<ExportedSetup, SetupError> {
         self.parts.store.linearize(Deadline::within(WRITE_WITHIN)).await?;
-        let (draft, this) = (self.draft().await?, self.clone());
+        let draft = self.draft().await?;
+        let this = self.clone();
         try_blocking(move || {
-            let (mut setup, mut notes) = (draft.export(), Vec::new());
+            let mut setup = draft.export();
+            let mut notes = Vec::new();
             for ((_, name), _) in this
                 .stored_sources()?
                 .iter()

@@ -50,7 +50,8 @@ pub(super) struct Files {
 
 impl Files {
     pub fn read(files: Vec<SetupFile>) -> Result<(Self, Setup), SetupError> {
-        let (mut read, mut merged) = (Self::default(), Map::new());
+        let mut read = Self::default();
+        let mut merged = Map::new();
         for (position, mut file) in files.into_iter().enumerate() {
             file.text = file.text.trim_start_matches('\u{feff}').replace("\r\n", "\n");
             let table: toml::Table = file.text.parse().map_err(|error: toml::de::Error| {
@@ -64,26 +65,29 @@ impl Files {
                 let message = printable(error.message());
                 SetupError::Invalid(format!("{}:{line}: {message}{advice}", file.name))
             })?;
-            let (value, mut faults) = (to_json(toml::Value::Table(table)), Vec::new());
+            let value = to_json(toml::Value::Table(table));
+            let mut faults = Vec::new();
             check_keys(&value, &SCHEMA, &mut Vec::new(), &mut faults);
             if faults.is_empty() {
                 faults.extend(typed(&value).err());
             }
-            let tables = value
-                .as_object()
-                .into_iter()
-                .flatten()
-                .filter(|_| faults.is_empty());
+            let valid = if faults.is_empty() {
+                value.as_object()
+            } else {
+                None
+            };
+            let tables = valid.into_iter().flatten();
             let mut repeated = Vec::new();
             for (table, objects) in tables {
-                let names = match SINGLE_TABLES.contains(&table.as_str()) {
-                    true => vec![String::new()],
-                    false => objects
+                let names = if SINGLE_TABLES.contains(&table.as_str()) {
+                    vec![String::new()]
+                } else {
+                    objects
                         .as_object()
                         .into_iter()
                         .flat_map(Map::keys)
                         .cloned()
-                        .collect(),
+                        .collect()
                 };
                 for name in names {
                     if let Some(other) = read.places.insert((table.clone(), name.clone()), position) {
@@ -244,7 +248,8 @@ fn unknown_key(key: &str, known: &[&str]) -> String {
 }
 
 fn in_words(file: &SetupFile, fault: &Fault) -> String {
-    let (mut start, document) = (0, toml_edit::Document::parse(file.text.as_str()));
+    let mut start = 0;
+    let document = toml_edit::Document::parse(file.text.as_str());
     let mut item = document.as_ref().ok().map(|document| document.as_item());
     for part in &fault.path {
         let Some(parent) = item else { break };
@@ -296,10 +301,13 @@ fn to_json(value: toml::Value) -> Value {
         }
         toml::Value::Array(items) => items.into_iter().map(to_json).collect(),
         toml::Value::Table(table) => {
-            let literal = table
-                .get(JSON_KEY)
-                .filter(|_| table.len() == 1)
-                .and_then(|text| serde_json::from_str(text.as_str()?).ok());
+            let literal = if table.len() == 1 {
+                table
+                    .get(JSON_KEY)
+                    .and_then(|text| serde_json::from_str(text.as_str()?).ok())
+            } else {
+                None
+            };
             literal.unwrap_or_else(|| {
                 Value::Object(
                     table

@@ -66,7 +66,8 @@ impl Setups {
     pub async fn findings(&self, tools: Vec<Arc<ToolDocument>>) -> Result<Arc<Findings>, SetupError> {
         let this = self.clone();
         try_blocking(move || {
-            let (parts, mut slot) = (&*this.parts, this.findings.lock());
+            let parts = &*this.parts;
+            let mut slot = this.findings.lock();
             let views = Views {
                 policy: parts.access.policy().load_full(),
                 registry: parts.registry.view(),
@@ -93,7 +94,8 @@ impl Cache {
             known.virtual_servers.push((Arc::clone(server), shares_name));
         }
         let tools = Tools::of_state(&views.tools, &setup);
-        let (mut faults, mut missing) = (tools.doubts(), Vec::new());
+        let mut faults = tools.doubts();
+        let mut missing = Vec::new();
         for found in Names::of(&setup, views.policy.key_names().collect()).dangling(&setup) {
             let reference = found.reference;
             if !reference.is_pattern() && reference.need != Need::Prefix {
@@ -106,7 +108,8 @@ impl Cache {
                 missing.push(reference.name);
             }
         }
-        let (mut findings, mut holding) = (Findings::new(), BTreeMap::new());
+        let mut findings = Findings::new();
+        let mut holding = BTreeMap::new();
         let verdicts = State::new(&setup, &views.policy, &known, tools).verdicts(&setup.expectations);
         for (name, verdict) in verdicts {
             match verdict {
@@ -124,7 +127,8 @@ impl Cache {
             unknown_name,
         } in faults
         {
-            let (table, severity) = (path[0].clone(), severity(restricts(&setup, &path[0], &path[1])));
+            let table = path[0].clone();
+            let severity = severity(restricts(&setup, &path[0], &path[1]));
             path.retain(|part| !part.is_empty());
             let text = printable(&format!("{}: {text}", path.join(".")));
             findings.insert(

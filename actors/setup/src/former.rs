@@ -47,8 +47,10 @@ impl Setups {
         wanted: &Setup,
         order: &Order,
     ) -> Result<(Setup, Renamed), SetupError> {
-        let (files, now) = (&order.files, clock::now());
-        let (stored_sources, mut notes) = (self.stored_sources()?, Vec::new());
+        let files = &order.files;
+        let now = clock::now();
+        let stored_sources = self.stored_sources()?;
+        let mut notes = Vec::new();
         let mut sources = stored_sources.clone();
         let renames = renames_of(&before, wanted, &sources, order, now);
         let renames = renames.map_err(|fault| files.error(&[fault]))?;
@@ -133,34 +135,37 @@ fn renames_of(
                 .map(|(new, old)| (Rename::new(table, old, new), true)),
         );
     }
-    for (id, record) in sources.iter().filter(|_| order.prune) {
-        let Some(former) = &record.former else { continue };
-        let revert = Rename::new(&id.0, &id.1, &former.name);
-        let is_recent = now.unix_ms() - former.until.unix_ms() < REVERTED_WITHIN_MS;
-        if is_recent && record.source == order.source && !files.has(id) && files.has(&revert.new_id()) {
-            candidates.push((revert, false));
+    if order.prune {
+        for (id, record) in sources.iter() {
+            let Some(former) = &record.former else { continue };
+            let revert = Rename::new(&id.0, &id.1, &former.name);
+            let is_recent = now.unix_ms() - former.until.unix_ms() < REVERTED_WITHIN_MS;
+            if is_recent && record.source == order.source && !files.has(id) && files.has(&revert.new_id()) {
+                candidates.push((revert, false));
+            }
         }
     }
     if candidates.is_empty() {
         return Ok(Vec::new());
     }
     let objects = objects_of(before);
-    let (mut renames, mut taken) = (Vec::new(), BTreeSet::<Id>::new());
+    let mut renames = Vec::new();
+    let mut taken = BTreeSet::<Id>::new();
     for (rename, is_stated) in candidates {
-        let (old, new) = (rename.old_id(), rename.new_id());
+        let old = rename.old_id();
+        let new = rename.new_id();
         let is_done = || {
             let former = sources.get(&new).and_then(|record| record.former.as_ref());
             former.is_some_and(|former| former.name == rename.old)
         };
-        let (exists, is_taken) = (
-            objects.contains_key(&new),
-            taken.contains(&old) || taken.contains(&new),
-        );
+        let exists = objects.contains_key(&new);
+        let is_taken = taken.contains(&old) || taken.contains(&new);
         if !objects.contains_key(&old) || (exists && is_done()) || (!is_stated && (exists || is_taken)) {
             continue;
         }
         let source = sources.get(&old).map_or(&order.source, |record| &record.source);
-        let (table, name) = (&rename.table, &rename.old);
+        let table = &rename.table;
+        let name = &rename.old;
         let text = if exists {
             format!("exists, and is another object than {table}.{name}; remove one of the two, or this line")
         } else if !files.has(&new) {
@@ -247,7 +252,8 @@ impl Rename {
         if let Some(found) =
             references::find(wanted, |reference| self.rewrite(&mut reference.clone())).first()
         {
-            let (table, object) = (found.table, &found.object);
+            let table = found.table;
+            let object = &found.object;
             return Err(
                 format!("{table} {object} still has the former name {old}; write {new} there").into(),
             );

@@ -249,7 +249,8 @@ impl Setups {
 
     async fn draft(&self) -> Result<Draft, SetupError> {
         let parts = Arc::clone(&self.parts);
-        let (sealer, format) = (Arc::clone(&parts.sealer), parts.registry.cluster_format());
+        let sealer = Arc::clone(&parts.sealer);
+        let format = parts.registry.cluster_format();
         let node = parts.registry.node();
         let registry = RegistryDraft::read(&parts.store, sealer, parts.capacity, format, node).await?;
         try_blocking(move || Draft::read(parts, registry)).await

@@ -65,7 +65,8 @@ impl<'a> Names<'a> {
     }
 
     fn has(&self, reference: &Reference) -> bool {
-        let (target, name) = (reference.target, reference.name.as_str());
+        let target = reference.target;
+        let name = reference.name.as_str();
         if target == Target::Account {
             return true;
         }
@@ -104,7 +105,8 @@ impl<'a> Names<'a> {
         }
         let in_files = Names::of(wanted, HashSet::new()).ids;
         for found in &stored {
-            let (id, reference) = ((found.table, found.object.as_str()), &found.reference);
+            let id = (found.table, found.object.as_str());
+            let reference = &found.reference;
             let stays = self.ids.contains(&id) && !in_files.contains(&id);
             if stays && reference.need != Need::Attached && former.has(reference) {
                 let is_refused =
@@ -116,7 +118,8 @@ impl<'a> Names<'a> {
     }
 
     fn report(&mut self, found: &Use, is_refused: bool, advice: &str) {
-        let (target, name) = (found.reference.target, &found.reference.name);
+        let target = found.reference.target;
+        let name = &found.reference.name;
         let mut path = vec![found.table, found.object.as_str(), found.reference.field];
         path.retain(|part| !part.is_empty());
         let single = if is_refused && name.contains('*') {

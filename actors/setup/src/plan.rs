@@ -43,11 +43,14 @@ impl Setups {
         wanted: &Setup,
         order: &Order,
     ) -> Result<Plan, SetupError> {
-        let (files, source, by) = (&order.files, &order.source, &order.by);
+        let files = &order.files;
+        let source = &order.source;
+        let by = &order.by;
         let sources = std::mem::take(&mut renamed.sources);
         draft.registry.enabled_in_files = crate::progress::enabled_in_files(&sources);
         let objects = objects_of(&before);
-        let (former_policy, former_known) = (draft.directory.policy(), draft.known());
+        let former_policy = draft.directory.policy();
+        let former_known = draft.known();
         let mut report = SetupReport::default();
         let provisioned = draft.directory.provisioned()?;
         let left_over = left_over(order, &sources, &objects, &provisioned, &mut report);
@@ -246,7 +249,8 @@ fn notes_on_sources(
     sources: &BTreeMap<Id, SourceRecord>,
     pruned: &BTreeSet<Id>,
 ) -> Vec<String> {
-    let (source, mut notes) = (&order.source, Vec::new());
+    let source = &order.source;
+    let mut notes = Vec::new();
     if !pruned.is_empty() {
         let has_users = pruned.iter().any(|(table, _)| table == "users");
         let keys = if has_users {
@@ -359,16 +363,19 @@ fn sources_after<T>(
         .ids()
         .filter(|id| !id.1.is_empty() && objects_after.contains_key(*id))
     {
-        let other = sources.get(id).filter(|_| objects.contains_key(id));
+        let other = if objects.contains_key(id) {
+            sources.get(id)
+        } else {
+            None
+        };
         let record = SourceRecord {
             source: other.map_or(source, |other| &other.source).clone(),
             waits_for_secrets: id.0 == "servers" && draft.waiting.contains_key(&id.1),
-            enabled: draft
-                .registry
-                .enabled_in_files
-                .get(&id.1)
-                .copied()
-                .filter(|_| id.0 == "servers"),
+            enabled: if id.0 == "servers" {
+                draft.registry.enabled_in_files.get(&id.1).copied()
+            } else {
+                None
+            },
             former: other.and_then(|other| other.former.clone()),
         };
         owned.insert(id.clone(), record);

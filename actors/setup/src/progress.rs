@@ -80,7 +80,8 @@ impl Setups {
     /// # Errors
     /// When the store cannot read.
     pub fn waiting_servers(&self) -> Result<Vec<WaitingServer>, StoreError> {
-        let (servers, mut waiting) = (self.parts.registry.view(), Vec::new());
+        let servers = self.parts.registry.view();
+        let mut waiting = Vec::new();
         for stored in self.sources.scan_prefix(SERVERS_PREFIX) {
             let (key, record) = stored?;
             let entry = servers.get(&key[SERVERS_PREFIX.len()..]);

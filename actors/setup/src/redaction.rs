@@ -21,7 +21,9 @@ pub(super) fn masked(setup: &Setup, notes: &mut Vec<String>) -> Value {
 
 /// The wanted setup with the stored values in place of the masked ones.
 pub(super) fn restored(wanted: &Setup, stored: &Setup) -> Result<Setup, Vec<Fault>> {
-    let (mut wanted, stored, mut faults) = (json!(wanted), json!(stored), Vec::new());
+    let mut wanted = json!(wanted);
+    let stored = json!(stored);
+    let mut faults = Vec::new();
     visit_masked(&mut wanted, &mut Vec::new(), &mut |path, value| {
         let former = path.iter().fold(&stored, |parent, key| &parent[key]);
         // An edit beside the mask could send the credential to another host, or make the plan print it.

@@ -288,9 +288,10 @@ impl Refers for LimitDefinition {
 
 impl Refers for GuardDefinition {
     fn visit(&mut self, visitor: &mut Visitor<'_>) {
-        let target = match self.hold_changed_tools {
-            true => Target::Server,
-            false => Target::ServerOrVirtual,
+        let target = if self.hold_changed_tools {
+            Target::Server
+        } else {
+            Target::ServerOrVirtual
         };
         visitor.names("servers", target, Need::OneOrPattern, &mut self.servers);
         visitor.tools("tools", Need::Prefix, &mut self.tools);
@@ -308,7 +309,8 @@ impl Refers for Expectation {
 
 impl Refers for KeyScope {
     fn visit(&mut self, visitor: &mut Visitor<'_>) {
-        let (target, need) = (Target::ServerOrVirtual, Need::OneOrPattern);
+        let target = Target::ServerOrVirtual;
+        let need = Need::OneOrPattern;
         visitor.names("servers", target, need, &mut self.servers);
         visitor.names("virtual_servers", target, need, &mut self.virtual_servers);
         visitor.tools("tools", Need::Prefix, &mut self.tools);

@@ -141,7 +141,8 @@ pub(super) fn gained(before: &Setup, after: &Setup) -> Vec<GainedRight> {
     }
     for (name, group) in &after.groups {
         let former = before.groups.get(name).cloned().unwrap_or_default();
-        let (had, has) = (delegated(&former), delegated(group));
+        let had = delegated(&former);
+        let has = delegated(group);
         for right in has.iter().filter(|right| !had.contains(right)) {
             add(
                 Some(("groups", name.clone())),

@@ -50,7 +50,8 @@ impl<'a> Tools<'a> {
 
     /// The expectation with the name that its tool has at the server. With a misspelt tool, it would hold whatever the rules say.
     pub fn resolved(&self, name: &str, expectation: &Expectation) -> Result<Expectation, Fault> {
-        let (server, Some(given)) = (expectation.server.as_str(), expectation.tool.as_deref()) else {
+        let server = expectation.server.as_str();
+        let Some(given) = expectation.tool.as_deref() else {
             return Ok(expectation.clone());
         };
         let fault = |text: String| Fault::at(&["expectations", name, "tool"], text);
@@ -61,21 +62,20 @@ impl<'a> Tools<'a> {
             ));
         }
         let virtual_server = self.after.virtual_servers.get(server);
-        let known: Option<Vec<&str>> =
-            match virtual_server.filter(|_| !self.after.servers.contains_key(server)) {
-                Some(definition) => {
-                    let tools = definition
-                        .items
-                        .iter()
-                        .filter(|item| item.kind() == VirtualKind::Tool);
-                    let is_known = !tools.clone().any(|item| item.is_whole());
-                    is_known.then(|| tools.map(|item| item.exposed_name()).collect())
-                }
-                None => self
-                    .of_server
-                    .get(server)
-                    .map(|tools| tools.iter().map(|tool| tool.name.as_str()).collect()),
-            };
+        let known: Option<Vec<&str>> = match virtual_server {
+            Some(definition) if !self.after.servers.contains_key(server) => {
+                let tools = definition
+                    .items
+                    .iter()
+                    .filter(|item| item.kind() == VirtualKind::Tool);
+                let is_known = !tools.clone().any(|item| item.is_whole());
+                is_known.then(|| tools.map(|item| item.exposed_name()).collect())
+            }
+            _ => self
+                .of_server
+                .get(server)
+                .map(|tools| tools.iter().map(|tool| tool.name.as_str()).collect()),
+        };
         let tool = match &known {
             None => without_server(given, server).unwrap_or(given),
             Some(known) => known
@@ -123,10 +123,11 @@ impl<'a> Tools<'a> {
                 .iter()
                 .filter(|item| item.kind() == VirtualKind::Tool)
             {
-                let tools = self
-                    .of_server
-                    .get(item.server.as_str())
-                    .filter(|_| !item.is_whole());
+                let tools = if !item.is_whole() {
+                    self.of_server.get(item.server.as_str())
+                } else {
+                    None
+                };
                 if let Some(tools) = tools.filter(|tools| tools.iter().all(|tool| tool.name != item.name)) {
                     let text = no_tool(&item.name, tools.iter().map(|tool| tool.name.as_str()));
                     doubts.push(Fault::at(&["virtual_servers", name, "items"], text));
@@ -202,13 +203,9 @@ impl<'a> Tools<'a> {
         for server in enabled.map(|(name, _)| name.as_str()).filter(is_named) {
             tools.extend(self.of_server.get(server)?);
         }
-        tools.extend(
-            self.of_server
-                .get(BUILTIN_SERVER)
-                .filter(|_| is_named(&BUILTIN_SERVER))
-                .into_iter()
-                .flatten(),
-        );
+        if is_named(&BUILTIN_SERVER) {
+            tools.extend(self.of_server.get(BUILTIN_SERVER).into_iter().flatten());
+        }
         (!tools.is_empty()).then_some(tools)
     }
 }

@@ -37,7 +37,9 @@ impl Sampler {
     }
 
     pub fn samples(self, trace: CorrelationId, parent: Option<bool>) -> bool {
-        if let Some(decided) = parent.filter(|_| self.follows_parent) {
+        if self.follows_parent
+            && let Some(decided) = parent
+        {
             return decided;
         }
         // As the SDKs of OpenTelemetry do: 63 random bits of the ID.

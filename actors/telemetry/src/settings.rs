@@ -248,7 +248,11 @@ impl Variables<'_> {
             return Sampler::ALL;
         };
         const ARGUMENT: &str = "OTEL_TRACES_SAMPLER_ARG";
-        let text = (self.read)(ARGUMENT).filter(|_| name.ends_with("traceidratio"));
+        let text = if name.ends_with("traceidratio") {
+            (self.read)(ARGUMENT)
+        } else {
+            None
+        };
         let argument = text.as_ref().and_then(|text| text.parse().ok());
         let argument = argument.filter(|ratio| (0.0..=1.0).contains(ratio));
         if text.is_some() && argument.is_none() {

@@ -62,7 +62,8 @@ pub async fn run(args: &QuestionsArgs, progress: Progress<'_>) -> Result<Report,
 }
 
 async fn measure(node: &BenchNode, chats: u32, progress: Progress<'_>) -> Result<Report, BenchError> {
-    let (data, questions) = (&node.setup.command.data, chats * QUESTIONS_PER_CHAT);
+    let data = &node.setup.command.data;
+    let questions = chats * QUESTIONS_PER_CHAT;
     let kb_each = |bytes: u64| bytes as f64 / 1e3 / f64::from(questions);
     let stage = |name| {
         let bytes = folder_bytes(data)?;

@@ -284,7 +284,8 @@ impl Client {
             .timeout(TRANSFER_TIMEOUT);
         let answer = request.send().await.map_err(|error| self.unreachable(&error))?;
         if !answer.status().is_success() {
-            let (status, path) = (answer.status(), answer.url().path().to_owned());
+            let status = answer.status();
+            let path = answer.url().path().to_owned();
             let bytes = answer.bytes().await.map_err(|error| self.unreachable(&error))?;
             return Err(self.refused(status, path, &bytes));
         }
@@ -292,7 +293,8 @@ impl Client {
         let mut unfinished = file.as_os_str().to_owned();
         unfinished.push(".unfinished");
         let mut target = new_private_file(Path::new(&unfinished)).await.map_err(failed)?;
-        let (mut chunks, mut size_bytes) = (answer.bytes_stream(), 0);
+        let mut chunks = answer.bytes_stream();
+        let mut size_bytes = 0;
         while let Some(chunk) = chunks.next().await {
             let chunk = chunk.map_err(|error| self.broken_off(&error))?;
             size_bytes += chunk.len() as u64;
@@ -389,7 +391,8 @@ impl Client {
             ))
         };
         let answer = http.execute(request).await.map_err(failed)?;
-        let (status, path) = (answer.status(), answer.url().path().to_owned());
+        let status = answer.status();
+        let path = answer.url().path().to_owned();
         let unconfirmed = answer.headers().get(UNCONFIRMED_NODES_HEADER);
         if let Some(names) = unconfirmed.and_then(|names| names.to_str().ok()) {
             let names = names.split(',').map(|name| name.trim().to_owned());
@@ -558,7 +561,8 @@ pub fn certain_folder(target: &Target) -> Option<PathBuf> {
     if let Some(folder) = &target.data {
         return Some(folder.clone());
     }
-    let (own, service) = (data_dir_default().ok()?, PathBuf::from(SERVICE_DATA));
+    let own = data_dir_default().ok()?;
+    let service = PathBuf::from(SERVICE_DATA);
     let is_used = |folder: &Path| folder.join(ADMIN_KEY_FILE).exists();
     match (is_used(&own), is_used(&service)) {
         (true, true) if own != service => None,
@@ -605,7 +609,8 @@ mod tests {
 
     #[test]
     fn commands_find_the_service_unless_the_user_runs_a_node() {
-        let (own, service) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
+        let own = tempfile::tempdir().unwrap();
+        let service = tempfile::tempdir().unwrap();
         let found = || folder_with_node(own.path().to_owned(), service.path());
         assert_eq!(found(), own.path(), "no node runs");
         fs::write(service.path().join(NODE_FILE), "{}").unwrap();
@@ -617,7 +622,8 @@ mod tests {
     #[tokio::test]
     async fn a_private_file_is_new_whatever_was_there() {
         let folder = tempfile::tempdir().unwrap();
-        let (path, foreign) = (folder.path().join("x.unfinished"), folder.path().join("foreign"));
+        let path = folder.path().join("x.unfinished");
+        let foreign = folder.path().join("foreign");
         fs::write(&foreign, "theirs").unwrap();
         symlink(&foreign, &path).unwrap();
         for _ in 0..2 {

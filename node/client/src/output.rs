@@ -42,9 +42,10 @@ impl Output {
     /// Prints one of several responses as a line: as JSON, or as the text that `human` creates. Fails when the reader has closed
     /// the pipe.
     pub fn line<T: Serialize>(self, item: &T, human: impl FnOnce(&T) -> String) -> io::Result<()> {
-        let text = match self.json {
-            true => serde_json::to_string(item)?,
-            false => for_terminal(&human(item)),
+        let text = if self.json {
+            serde_json::to_string(item)?
+        } else {
+            for_terminal(&human(item))
         };
         writeln!(io::stdout().lock(), "{text}")
     }
@@ -79,7 +80,9 @@ impl Output {
                 escaped(&quoted(&refusal.value))
             );
         }
-        if let Some(step) = error.next_step().filter(|_| !self.json) {
+        if let Some(step) = error.next_step()
+            && !self.json
+        {
             let _ = writeln!(stderr, "{step}");
         }
     }

@@ -159,7 +159,8 @@ mod tests {
     #[test]
     fn replacing_keeps_links_mode_and_byte_order_mark() {
         let folder = tempfile::tempdir().unwrap();
-        let (file, link) = (folder.path().join("settings"), folder.path().join("link"));
+        let file = folder.path().join("settings");
+        let link = folder.path().join("link");
         fs::write(&file, "\u{feff}old").unwrap();
         fs::set_permissions(&file, fs::Permissions::from_mode(0o640)).unwrap();
         symlink(&file, &link).unwrap();

@@ -43,9 +43,10 @@ pub async fn pattern(client: &Client, text: &str, servers: &[String]) -> Result<
     };
     if let Some(listed) = unknown_names::listed_tools(client, &names).await.first() {
         // The text is a short name, or the tool's own name contains a separator.
-        return Ok(match matches(text, listed.name()) {
-            true => text.to_owned(),
-            false => exposed_name(&listed.server, listed.name()),
+        return Ok(if matches(text, listed.name()) {
+            text.to_owned()
+        } else {
+            exposed_name(&listed.server, listed.name())
         });
     }
     if full == text || unknown_names::has_server(client, &names, server).await {
@@ -91,9 +92,10 @@ pub async fn server_or_one(client: &Client, text: &str) -> Result<(String, Optio
 }
 
 async fn find(client: &Client, text: &str) -> Result<Option<(String, String)>, CliError> {
-    let text = match may_be_short_name(text) {
-        true => pattern(client, text, &[]).await?,
-        false => text.to_owned(),
+    let text = if may_be_short_name(text) {
+        pattern(client, text, &[]).await?
+    } else {
+        text.to_owned()
     };
     if let Some((server, tool)) = split(&text) {
         return Ok(Some((server.to_owned(), tool.to_owned())));

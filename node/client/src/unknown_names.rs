@@ -120,9 +120,10 @@ async fn warn_by(client: &Client, names: &[Names], means: NamesTool, output: Out
     };
     let servers: Vec<String> = known.iter().map(|server| server.name.clone()).collect();
     for names in names {
-        let tools = match names.tools.iter().any(|tool| is_exact(tool)) {
-            true => tools(client, names, &known).await,
-            false => Vec::new(),
+        let tools = if names.tools.iter().any(|tool| is_exact(tool)) {
+            tools(client, names, &known).await
+        } else {
+            Vec::new()
         };
         let tools = tools
             .iter()
@@ -164,8 +165,11 @@ pub struct SearchedNames {
 /// Prints a warning for each unknown name in a search that found nothing.
 pub async fn warn_of_search(client: &Client, searched: &SearchedNames, output: Output) {
     let caller = searched.caller.as_ref().filter(|name| is_exact(name));
-    if let Some(caller) = caller.filter(|_| !output.json) {
-        let (mut known, lists) = (Vec::new(), ["users", "keys"]);
+    if !output.json
+        && let Some(caller) = caller
+    {
+        let mut known = Vec::new();
+        let lists = ["users", "keys"];
         for list in lists {
             let Some(page) = page::<Page<Value>>(client, list, None).await else {
                 return;
@@ -178,12 +182,15 @@ pub async fn warn_of_search(client: &Client, searched: &SearchedNames, output: O
             output.note(&warning);
         }
     }
-    let mut names = searched.tool.as_deref().map(|tool| match tool.contains("__") {
-        true => Names::of_tool(tool),
-        false => Names {
-            servers: Vec::new(),
-            tools: vec![tool.to_owned()],
-        },
+    let mut names = searched.tool.as_deref().map(|tool| {
+        if tool.contains("__") {
+            Names::of_tool(tool)
+        } else {
+            Names {
+                servers: Vec::new(),
+                tools: vec![tool.to_owned()],
+            }
+        }
     });
     if let Some(server) = &searched.server {
         names.get_or_insert_default().servers = vec![server.clone()];
@@ -277,9 +284,12 @@ async fn page<T: DeserializeOwned>(client: &Client, list: &str, cursor: Option<S
 
 /// The tools of these servers. Empty if there are too many servers.
 async fn tools(client: &Client, names: &Names, known: &[KnownServer]) -> Vec<ListedTool> {
-    let is_meant = |server: &&KnownServer| match server.is_virtual {
-        true => names.servers.contains(&server.name),
-        false => server.is_online && names.is_about(&server.name),
+    let is_meant = |server: &&KnownServer| {
+        if server.is_virtual {
+            names.servers.contains(&server.name)
+        } else {
+            server.is_online && names.is_about(&server.name)
+        }
     };
     let servers: Vec<&KnownServer> = known.iter().filter(is_meant).collect();
     let mut tools = Vec::new();

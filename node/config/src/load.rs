@@ -369,14 +369,16 @@ fn check_cluster(cluster: &ClusterConfig) -> Result<(), ConfigError> {
         );
     }
     let timing = cluster.timing();
-    let (heartbeat_ms, election_ms) = (timing.heartbeat_ms, timing.election_timeout_ms);
+    let heartbeat_ms = timing.heartbeat_ms;
+    let election_ms = timing.election_timeout_ms;
     if election_ms < 2 * heartbeat_ms {
         return conflict(format!(
             "cluster.election_timeout_ms is {election_ms}, but must be at least {} (twice cluster.heartbeat_ms)",
             2 * heartbeat_ms
         ));
     }
-    let (lease_ms, detection_ms) = (timing.lease_ms, timing.detection_ms);
+    let lease_ms = timing.lease_ms;
+    let detection_ms = timing.detection_ms;
     if detection_ms < lease_ms / 2 {
         return conflict(format!(
             "cluster.detection_ms is {detection_ms}, but must be at least {} (half of cluster.lease_ms)",

@@ -151,9 +151,10 @@ impl OauthConfig {
     pub fn client_scopes(&self) -> &[String] {
         let mut servers = self.servers().map(|(_, server)| server.scopes.as_slice());
         let first = servers.next().unwrap_or_default();
-        match servers.all(|scopes| scopes == first) {
-            true => first,
-            false => &[],
+        if servers.all(|scopes| scopes == first) {
+            first
+        } else {
+            &[]
         }
     }
 
@@ -275,7 +276,9 @@ impl OauthConfig {
             ));
         }
         let strangers = self.provider_of(issuer).needs_users();
-        if let Some(instead) = strangers.filter(|_| self.users.is_empty()) {
+        if let Some(instead) = strangers
+            && self.users.is_empty()
+        {
             return conflict(format!(
                 "oauth.users is empty, so every account of {issuer} could use Troupe; set {instead}"
             ));

@@ -105,9 +105,10 @@ impl SecretSourceConfig {
         SourceSettings {
             name: name.to_owned(),
             place: self.place(),
-            paths: match self.command.is_empty() {
-                true => self.paths.clone(),
-                false => vec![COMMAND_PATH.to_owned()],
+            paths: if self.command.is_empty() {
+                self.paths.clone()
+            } else {
+                vec![COMMAND_PATH.to_owned()]
             },
             refresh: self.refresh_ms.millis(),
             stale_max: self.stale_ms_max.millis(),

@@ -310,7 +310,8 @@ fn the_stall_tolerance_extends_a_lease_that_is_too_short_for_it() {
         let settings = load_with(variables).unwrap().cluster.timing().settings();
         settings.lease.lasts.as_millis()
     };
-    let (tolerance, lease) = ("TROUPE_CLUSTER_STALL_TOLERANCE_MS", "TROUPE_CLUSTER_LEASE_MS");
+    let tolerance = "TROUPE_CLUSTER_STALL_TOLERANCE_MS";
+    let lease = "TROUPE_CLUSTER_LEASE_MS";
     assert_eq!(lease_ms(&[]), 4_750);
     assert_eq!(lease_ms(&[(tolerance, "20000"), (lease, "1100")]), 20_750);
     let detection = ("TROUPE_CLUSTER_DETECTION_MS", "3000");
@@ -437,7 +438,8 @@ fn a_node_listens_everywhere_when_it_says_where_it_is_reached() {
 #[test]
 fn relative_paths_lead_to_the_folder_of_the_settings_file() {
     let folder = tempfile::tempdir().unwrap();
-    let (settings, key) = (folder.path().join("cluster.toml"), folder.path().join("key.pem"));
+    let settings = folder.path().join("cluster.toml");
+    let key = folder.path().join("key.pem");
     std::fs::write(
         &settings,
         "[edge.tls]\nkey_file = \"key.pem\"\ncertificate_file = \"absent.pem\"\n",

@@ -140,11 +140,12 @@ impl ApiChoice {
 impl<'de> Deserialize<'de> for ApiChoice {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         let choice = Self(String::deserialize(deserializer)?);
-        match choice.0.is_empty() || choice.get().is_some() {
-            true => Ok(choice),
-            false => Err(de::Error::custom(
+        if choice.0.is_empty() || choice.get().is_some() {
+            Ok(choice)
+        } else {
+            Err(de::Error::custom(
                 "must be chat_completions, responses, anthropic or gemini",
-            )),
+            ))
         }
     }
 }
@@ -164,11 +165,12 @@ impl JsonObject {
 impl<'de> Deserialize<'de> for JsonObject {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         let object = Self(String::deserialize(deserializer)?);
-        match object.0.is_empty() || object.get().is_some() {
-            true => Ok(object),
-            false => Err(de::Error::custom(
+        if object.0.is_empty() || object.get().is_some() {
+            Ok(object)
+        } else {
+            Err(de::Error::custom(
                 r#"must be a JSON object, such as '{"reasoning_effort": "low"}'"#,
-            )),
+            ))
         }
     }
 }

@@ -10,7 +10,7 @@ use crate::Config;
 pub(super) fn in_words(message: &str, setting: Option<&str>) -> String {
     if let Some(expected) = expected_type(message) {
         let valid = format!("must be {}", valid_value(expected));
-        let setting = setting.filter(|_| !valid.contains("such as"));
+        let setting = if !valid.contains("such as") { setting } else { None };
         return match setting.and_then(default_of) {
             Some(default) => format!("{valid}, such as {default}"),
             None => valid,

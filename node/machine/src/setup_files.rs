@@ -16,9 +16,10 @@ const FOLDER_DEPTH_MAX: usize = 8;
 pub fn read_setup_files(path: &Path) -> io::Result<Vec<SetupFile>> {
     let mut files = Vec::new();
     collect(path, 0, &mut files)?;
-    match files.is_empty() {
-        true => Err(io::Error::other(format!("{} has no .toml files", path.display()))),
-        false => Ok(files),
+    if files.is_empty() {
+        Err(io::Error::other(format!("{} has no .toml files", path.display())))
+    } else {
+        Ok(files)
     }
 }
 

@@ -71,7 +71,10 @@ fn planner(args: &ArgumentsArgs) -> Result<Arc<dyn Planner>, CliError> {
             )
         });
     }
-    let (Some(url), Some(model)) = (&args.url, &args.model) else {
+    let Some(url) = &args.url else {
+        return Ok(Arc::new(RulesPlanner));
+    };
+    let Some(model) = &args.model else {
         return Ok(Arc::new(RulesPlanner));
     };
     let key = read_key_file("--key-file", args.key_file.as_deref().unwrap_or_default());

@@ -50,7 +50,9 @@ pub fn measure(
     let vectors = texts
         .filter_map(|(hash, text)| Some((hash, QuantizedVector::of(model.as_ref()?.vectors.get(&text)?))));
     let index = catalog.build(&vectors.collect());
-    let (mut called, mut right, mut refused) = (0, 0, 0);
+    let mut called = 0;
+    let mut right = 0;
+    let mut refused = 0;
     for line in queries {
         let tool = routing::called(&line.query, &|word| index.knows(word), |text| {
             let mut query = Query::new(text, None);
@@ -71,7 +73,8 @@ pub fn measure(
         refused += usize::from(tool.is_none() && !index.tools().any(is_right));
     }
     let share = |part: usize, whole: usize| part as f64 / whole.max(1) as f64;
-    (report.called, report.called_right) = (share(called, queries.len()), share(right, called));
+    report.called = share(called, queries.len());
+    report.called_right = share(right, called);
     report.confidence.refused = share(refused, report.confidence.unanswerable);
     Ok(())
 }
@@ -100,7 +103,11 @@ fn servers(lines: &[Value]) -> BTreeMap<String, ServerDocument> {
         }
         for tool in listed.map_or(std::slice::from_ref(line), Vec::as_slice) {
             let own_name = text(tool, &[if listed.is_some() { "name" } else { "tool" }]);
-            let of_server = text(tool, &["server_description"]).filter(|_| own_name.is_none());
+            let of_server = if own_name.is_none() {
+                text(tool, &["server_description"])
+            } else {
+                None
+            };
             let tool = ToolDocument {
                 server: Arc::clone(&server.name),
                 name: own_name.unwrap_or_else(|| name.clone()),

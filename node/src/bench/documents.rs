@@ -69,7 +69,8 @@ fn measure(args: &DocumentsArgs) -> Vec<Limit> {
         exact.extend(vectors);
     }
     let segments: Vec<&Segment> = segments.iter().collect();
-    let (mut times_ms, mut found_of_best) = (Vec::new(), 0);
+    let mut times_ms = Vec::new();
+    let mut found_of_best = 0;
     for _ in 0..args.questions {
         let asked = near(&subjects, &mut random);
         let began = Instant::now();

@@ -53,8 +53,13 @@ struct Files {
 impl RetrievalArgs {
     /// Measures and prints, where files are given; else nothing happens.
     pub async fn run(&self, output: Output) -> Result<Option<ExitCode>, CliError> {
-        let (Some(corpus), Some(queries), Some(judgements)) = (&self.corpus, &self.queries, &self.judgements)
-        else {
+        let Some(corpus) = &self.corpus else {
+            return Ok(None);
+        };
+        let Some(queries) = &self.queries else {
+            return Ok(None);
+        };
+        let Some(judgements) = &self.judgements else {
             return Ok(None);
         };
         let files = Files {
@@ -62,7 +67,8 @@ impl RetrievalArgs {
             queries: read(queries)?,
             judgements: read(judgements)?,
         };
-        let (lexical, models) = (self.lexical, self.models.clone());
+        let lexical = self.lexical;
+        let models = self.models.clone();
         // The model and the ranking keep a core busy: not on the runtime's threads.
         let measured = blocking(move || measure(&files, lexical, models.as_deref())).await;
         let report = measured.map_err(super::interrupted)??;

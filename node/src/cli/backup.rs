@@ -86,9 +86,10 @@ pub async fn run(target: &Target, args: BackupArgs, output: Output) -> Result<Ex
 }
 
 async fn back_up(client: &Client, args: BackupArgs, output: Output) -> Result<ExitCode, CliError> {
-    let query = match args.without_documents {
-        true => vec![("documents", "false".to_owned())],
-        false => Vec::new(),
+    let query = if args.without_documents {
+        vec![("documents", "false".to_owned())]
+    } else {
+        Vec::new()
     };
     let key = read_key(args.passphrase_file.as_deref(), None)?;
     let headers = key_header(key.as_ref())?;
@@ -145,7 +146,7 @@ fn verify(path: &Path, passphrase_file: Option<&Path>, output: Output) -> Result
     let failed = |error: String| CliError::Failed(format!("cannot verify {}: {error}", path.display()));
     let file = File::open(path).map_err(|error| failed(error.to_string()))?;
     let encrypted = is_encrypted(&file);
-    let key = read_key(passphrase_file.filter(|_| encrypted), None)?;
+    let key = read_key(if encrypted { passphrase_file } else { None }, None)?;
     let contents_checked = !encrypted || key.is_some();
     let (header, contents, incomplete_homes) = if contents_checked {
         let mut backup = open(file, key.as_slice()).map_err(|error| failed(error.to_string()))?;
@@ -173,9 +174,10 @@ fn verify(path: &Path, passphrase_file: Option<&Path>, output: Output) -> Result
         "encrypted": encrypted,
         "contents_checked": contents_checked,
     });
-    let state = match contents_checked && incomplete_homes.is_empty() {
-        true => "a complete",
-        false => "an undamaged",
+    let state = if contents_checked && incomplete_homes.is_empty() {
+        "a complete"
+    } else {
+        "an undamaged"
     };
     let made_at = answer["made_at"].as_str().unwrap_or_default().to_owned();
     let passphrase = if !contents_checked {
@@ -262,17 +264,19 @@ pub async fn restore(client: &Client, args: RestoreArgs, output: Output) -> Resu
 
 fn header_of(backup: &Path) -> Option<Header> {
     let file = File::open(backup).ok()?;
-    match is_encrypted(&file) {
-        true => check_encrypted(&file).ok(),
-        false => read_header(file).ok(),
+    if is_encrypted(&file) {
+        check_encrypted(&file).ok()
+    } else {
+        read_header(file).ok()
     }
 }
 
 /// Why a restore without a key leaves out the secrets of another cluster.
 fn key_option(has_passphrase: bool) -> &'static str {
-    match has_passphrase {
-        true => "--passphrase-file",
-        false => "--key-file",
+    if has_passphrase {
+        "--passphrase-file"
+    } else {
+        "--key-file"
     }
 }
 

@@ -179,10 +179,8 @@ async fn examine(target: &Target, args: DoctorArgs) -> Vec<Check> {
         ("port", config.edge.listen, "--listen"),
         ("port for nodes", for_nodes, "--cluster-listen"),
     ];
-    let mut used = node
-        .iter()
-        .filter(|_| answers)
-        .flat_map(|(_, node)| &node.addresses);
+    let running = if answers { node.as_ref() } else { None };
+    let mut used = running.into_iter().flat_map(|(_, node)| &node.addresses);
     checks.extend(ports.map(|(name, listen, flag)| match used.next() {
         Some(address) => Check::new(name, Verdict::Ok, format!("{address}: the running node")),
         None => port(name, listen, flag, answers),
@@ -366,9 +364,10 @@ fn model_files(config: &Config, data: &Path) -> Check {
         Err(missing) => {
             let detail = format!("{missing}. Until the model is installed, only keyword search finds tools");
             // A model that the settings name is not optional.
-            match config.embedding.model.is_empty() {
-                true => Check::note("model files", detail),
-                false => Check::new("model files", Verdict::Warning, detail),
+            if config.embedding.model.is_empty() {
+                Check::note("model files", detail)
+            } else {
+                Check::new("model files", Verdict::Warning, detail)
             }
         }
     }

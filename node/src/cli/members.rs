@@ -21,13 +21,15 @@ pub async fn store(data: PathBuf, state: EdgeState) {
             .values()
             .filter(|member| member.id != state.node_id);
         let urls: Vec<String> = others.filter_map(|member| member.url(has_tls)).collect();
-        let urls = match urls.is_empty() {
-            true => urls,
+        let urls = if urls.is_empty() {
+            urls
+        } else {
             // The public address may lead to any node.
-            false => public_url.iter().cloned().chain(urls).collect(),
+            public_url.iter().cloned().chain(urls).collect()
         };
         if stored.as_ref() != Some(&urls) {
-            let (folder, content) = (data.clone(), urls.clone());
+            let folder = data.clone();
+            let content = urls.clone();
             let written = blocking(move || write(&folder, content)).await;
             match written {
                 Ok(Ok(())) => stored = Some(urls),

@@ -154,11 +154,10 @@ async fn fetch(models: &Models, name: Option<String>, output: Output) -> Result<
     }
     output.show(json!(models.list().map_err(failed)?), |shelf: ModelShelf| {
         let folder = shelf.folder;
-        match names.is_empty() {
-            true => "All models are installed.".to_owned(),
-            false => {
-                format!("Models are in {folder}. Restart a running node to use them.")
-            }
+        if names.is_empty() {
+            "All models are installed.".to_owned()
+        } else {
+            format!("Models are in {folder}. Restart a running node to use them.")
         }
     })?;
     Ok(ExitCode::SUCCESS)

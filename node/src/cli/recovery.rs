@@ -55,7 +55,9 @@ pub async fn start(config: Config, join: Option<SecretString>) -> Result<Node, C
 
 /// Resolves when the store has failed and the disk accepts writes again.
 pub fn disk_is_back(node: &Node) -> impl Future<Output = ()> + use<> {
-    let (failed, data, started) = (node.store_failed(), node.data.clone(), node.state.started);
+    let failed = node.store_failed();
+    let data = node.data.clone();
+    let started = node.state.started;
     async move {
         let error = failed.await;
         eprintln!(

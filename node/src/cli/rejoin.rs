@@ -30,9 +30,10 @@ pub fn set_data_aside(data: &Path) -> Result<(), CliError> {
 
 /// Completes a move that was interrupted.
 pub fn finish(data: &Path) -> Result<(), CliError> {
-    match data.join(UNFINISHED).exists() {
-        true => move_all(data).map_err(|error| failed(data, &error)),
-        false => Ok(()),
+    if data.join(UNFINISHED).exists() {
+        move_all(data).map_err(|error| failed(data, &error))
+    } else {
+        Ok(())
     }
 }
 

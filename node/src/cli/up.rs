@@ -417,7 +417,8 @@ mod tests {
 
     #[test]
     fn the_command_for_a_login_link_names_a_data_folder_that_is_not_the_default() {
-        let (data, other) = (Path::new("/var/lib/troupe"), Path::new("/home/ada/troupe"));
+        let data = Path::new("/var/lib/troupe");
+        let other = Path::new("/home/ada/troupe");
         assert_eq!(link_command(data, Some(data)), "troupe key login-link");
         assert_eq!(
             link_command(data, Some(other)),

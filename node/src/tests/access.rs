@@ -55,7 +55,8 @@ async fn mcp_responses_do_not_depend_on_the_router() {
                 );
                 request.body(Body::from(body)).unwrap()
             };
-            let (directly, by_router) = (bed.send(request()).await, bed.send_by_router(request()).await);
+            let directly = bed.send(request()).await;
+            let by_router = bed.send_by_router(request()).await;
             let of = |answer: &Answer| {
                 let mut headers = answer.headers.clone();
                 headers.remove(header::CONTENT_LENGTH); // the connection adds a missing one
@@ -187,9 +188,10 @@ async fn pages_of_listed_origins_get_cors_headers() {
     let initialize =
         r#"{"jsonrpc":"2.0","id":1,"method":"initialize","params":{"protocolVersion":"2025-11-25"}}"#;
     for has_key in [true, false] {
-        let request = match has_key {
-            true => bed.request(Method::POST, "/mcp"),
-            false => bed.bare(Method::POST, "/mcp"),
+        let request = if has_key {
+            bed.request(Method::POST, "/mcp")
+        } else {
+            bed.bare(Method::POST, "/mcp")
         };
         let request = request
             .header(header::ORIGIN, "https://chat.example")

@@ -162,7 +162,8 @@ async fn registration_and_removal_of_a_server_are_audited() {
 async fn observations_can_be_limited_to_one_node() {
     let bed = Bed::new().await;
     let me = bed.get("/api/v1/me").await.json();
-    let (id, name) = (me["node_id"].as_str().unwrap(), me["node_name"].as_str().unwrap());
+    let id = me["node_id"].as_str().unwrap();
+    let name = me["node_name"].as_str().unwrap();
     for node in [id, name, "all"] {
         for path in [
             "actors",
@@ -401,7 +402,8 @@ async fn a_node_stops_in_order_and_frees_its_port() {
 #[tokio::test(flavor = "multi_thread")]
 async fn the_trace_of_the_caller_continues() {
     let bed = Bed::new().await;
-    let (trace, step) = ("0af7651916cd43dd8448eb211c80319c", "b7ad6b7169203331");
+    let trace = "0af7651916cd43dd8448eb211c80319c";
+    let step = "b7ad6b7169203331";
     let request = bed
         .request(Method::POST, "/api/v1/ask")
         .header(header::CONTENT_TYPE, "application/json")

@@ -58,7 +58,8 @@ async fn altered_and_missing_records_are_found() {
     let fault =
         async |query: &str| bed.get(&format!("/api/v1/audit/verify{query}")).await.json()["fault"].clone();
     let entry = events(&bed, "person=ada").await.remove(0);
-    let (key, digest) = (entry["id"].as_str().unwrap(), entry["digest"].as_str().unwrap());
+    let key = entry["id"].as_str().unwrap();
+    let digest = entry["digest"].as_str().unwrap();
     assert_eq!(fault(&format!("?contains={digest}")).await, Value::Null);
     assert!(fault("?contains=00").await.to_string().contains("no record has"));
 
@@ -82,7 +83,8 @@ async fn altered_and_missing_records_are_found() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_restore_keeps_the_entries_of_both_clusters() {
-    let (old, new) = (Bed::new().await, Bed::new().await);
+    let old = Bed::new().await;
+    let new = Bed::new().await;
     old.post("/api/v1/users", r#"{"name":"ada"}"#).await;
     new.post("/api/v1/users", r#"{"name":"ben"}"#).await;
     let request = old.request(Method::GET, "/api/v1/cluster/backup");

@@ -23,7 +23,8 @@ async fn clients_read_the_reason_of_each_refusal() {
     let made = bed.post("/api/v1/keys", new.to_string()).await;
     assert_eq!(made.status, StatusCode::CREATED, "{}", made.text);
     let made = made.json();
-    let (admin, desk) = (Some(bed.key.as_str()), made["key"].as_str());
+    let admin = Some(bed.key.as_str());
+    let desk = made["key"].as_str();
     let json_type = "application/json";
     for (path, key, content_type, status, id, reason) in [
         ("/mcp", None, json_type, 401, Value::Null, "API key"),

@@ -94,7 +94,8 @@ async fn a_stopping_node_finishes_forwarded_requests() {
     let mut connection = speak_as(&bed, bed.node.state.node_id);
     let principal = peer::assert_principal(&Principal::node()).unwrap();
     let principal = principal.to_str().unwrap();
-    let (begun, rest) = ("{\"name\": \"eve\", ", "\"role\": \"user\"}");
+    let begun = "{\"name\": \"eve\", ";
+    let rest = "\"role\": \"user\"}";
     let length = begun.len() + rest.len();
     let headers = format!(
         "POST /api/v1/keys HTTP/1.1\r\nhost: node\r\nx-troupe-principal: {principal}\r\n\
@@ -117,7 +118,8 @@ async fn a_stopping_node_finishes_forwarded_requests() {
 async fn a_response_ends_when_its_node_is_lost() {
     let bed = Bed::new().await;
     let other = bed.joined().await;
-    let (state, id) = (&bed.node.state, other.node.state.node_id);
+    let state = &bed.node.state;
+    let id = other.node.state.node_id;
     let is_up = || {
         let membership = state.cluster.membership();
         membership.eligible().any(|member| member.id == id)

@@ -163,7 +163,8 @@ async fn a_key_rotates_only_itself() {
         let new = json!({ "name": name, "role": role, "user": "ada" });
         bed.post("/api/v1/keys", new.to_string()).await.json()
     };
-    let (reader, root) = (create("reader", "user").await, create("root", "admin").await);
+    let reader = create("reader", "user").await;
+    let root = create("root", "admin").await;
     let rotate = async |key: &Value| {
         let route = format!("/api/v1/keys/{}/rotate", key["id"].as_str().unwrap());
         let request = bed
@@ -188,7 +189,8 @@ async fn a_rotated_key_keeps_its_name_and_its_old_secret_for_the_overlap() {
         let new = json!({ "name": name, "role": "user" });
         bed.post("/api/v1/keys", new.to_string()).await.json()
     };
-    let (report, other) = (create("report").await, create("other").await);
+    let report = create("report").await;
+    let other = create("other").await;
     let route = format!("/api/v1/keys/{}/rotate", report["id"].as_str().unwrap());
     let rotated = bed.post(&route, "{}").await;
     assert_eq!(rotated.status, 200, "{}", rotated.text);

@@ -40,7 +40,8 @@ async fn arguments_and_addresses_are_for_administrators() {
         let answer = bed.post("/api/v1/servers", new.to_string()).await;
         assert_eq!(answer.status, StatusCode::CREATED, "{}", answer.text);
     }
-    let (user, operator) = (key_of(&bed, "user").await, key_of(&bed, "operator").await);
+    let user = key_of(&bed, "user").await;
+    let operator = key_of(&bed, "operator").await;
     let call = json!({ "arguments": {} });
     let message = |method: &str, params: Value| json!({ "jsonrpc": "2.0", "id": 1, "method": method, "params": params });
     let hello = json!({

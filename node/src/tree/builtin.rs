@@ -44,7 +44,8 @@ pub fn calculator() -> Calculator {
 
 /// What the phrasebook uses of the built-in server without a call.
 pub fn for_tools(documents: &DocumentsHandle, calculator: &Calculator) -> ToolboxServices {
-    let (documents, calculator) = (documents.clone(), calculator.clone());
+    let documents = documents.clone();
+    let calculator = calculator.clone();
     let tables = documents.clone();
     ToolboxServices {
         text_query: Arc::new(move |name, csv, sql| {
@@ -83,7 +84,8 @@ pub fn register(
         history,
     } = looked_at;
     let history = history.clone();
-    let (policy, policy_of_tools) = (policy.clone(), policy.clone());
+    let policy_of_tools = policy.clone();
+    let policy = policy.clone();
     let weak = upstreams.downgrade();
     let caller = move || Some(weak.upgrade()?.through(CallSource::Mcp));
     let services = BuiltinServices {
@@ -143,7 +145,8 @@ fn status(
     router: RouterHandle,
     upstreams: &UpstreamsHandle,
 ) -> Arc<dyn Fn() -> Value + Send + Sync> {
-    let (started, weak) = (Instant::now(), upstreams.downgrade());
+    let started = Instant::now();
+    let weak = upstreams.downgrade();
     // The index has the built-in server, too, which is not registered.
     let own_tools = document().tools.len() as u32;
     Arc::new(move || {

@@ -107,13 +107,13 @@ pub async fn enter(entrance: Entrance<'_>) -> Result<Entered, StartError> {
         edge_address: config.edge.listen.to_string(),
         version: env!("CARGO_PKG_VERSION").to_owned(),
         labels: config.node.node_labels(),
-        join: join.clone().filter(|_| !was_member),
+        join: if !was_member { join.clone() } else { None },
         join_secrets: secrets,
         isolation_max: config.cluster.isolation_ms_max.millis(),
         settings: settings::cluster(&config.cluster),
     };
     let started = troupe_cluster::start(parts).await?;
-    if let Some(join) = join.filter(|_| was_member) {
+    if was_member && let Some(join) = join {
         refuse_other_cluster(&started.identity, &join, data)?;
     }
     Ok(Entered {

@@ -12,7 +12,8 @@ use troupe_store::Store;
 
 /// Guards apply to instructions as they do at `/mcp`.
 pub fn lookup(registry: RegistryHandle, upstreams: &UpstreamsHandle, store: &Store) -> IntroductionLookup {
-    let (upstreams, kept) = (upstreams.clone(), KeptTools::new(store));
+    let upstreams = upstreams.clone();
+    let kept = KeptTools::new(store);
     Arc::new(move |server| {
         let view = registry.view();
         let Some(entry) = view.get(server) else {

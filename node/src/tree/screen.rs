@@ -81,9 +81,12 @@ fn browser(settings: &GlazyrConfig) -> Result<Option<Cdp>, String> {
         return Ok(None);
     };
     let viewers = settings.cdp_viewers.clone();
-    let may_see = Arc::new(move |look: &troupe_glazyr::Look| match viewers.is_empty() {
-        true => look.principal.may(Role::Admin),
-        false => viewers.contains(&look.principal.name),
+    let may_see = Arc::new(move |look: &troupe_glazyr::Look| {
+        if viewers.is_empty() {
+            look.principal.may(Role::Admin)
+        } else {
+            viewers.contains(&look.principal.name)
+        }
     });
     troupe_glazyr::browser(address, settings.redacted.clone(), may_see).map(Some)
 }

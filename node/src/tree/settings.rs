@@ -95,9 +95,10 @@ fn own_client(
         id: server.client_id.clone(),
         secret,
         redirect_uri,
-        scopes: match server.scopes.is_empty() {
-            true => vec![provider.scope_default().to_owned()],
-            false => server.scopes.clone(),
+        scopes: if server.scopes.is_empty() {
+            vec![provider.scope_default().to_owned()]
+        } else {
+            server.scopes.clone()
         },
     }))
 }

@@ -242,7 +242,9 @@ impl SecretSource for KeptSecrets {
         server: &'a ServerName,
         digest: &'a str,
     ) -> BoxFuture<'a, Result<Arc<str>, SecretFailure>> {
-        let (documents, server, digest) = (self.documents.clone(), server.clone(), digest.to_owned());
+        let documents = self.documents.clone();
+        let server = server.clone();
+        let digest = digest.to_owned();
         Box::pin(async move {
             let reading = blocking(move || documents.get(&server, &digest)).await;
             let read = reading.map_err(|_| DocumentError::Internal);

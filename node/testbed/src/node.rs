@@ -104,7 +104,8 @@ pub async fn wait_ready(
     http: &reqwest::Client,
     within: Duration,
 ) -> Result<Instant, StartError> {
-    let (url, node_file) = (format!("http://{listen}/readyz"), data.join(NODE_FILE));
+    let url = format!("http://{listen}/readyz");
+    let node_file = data.join(NODE_FILE);
     let started = Instant::now();
     let mut ready_at = None;
     while started.elapsed() < within {

@@ -11,7 +11,8 @@ pub fn percentile<T: Ord + Copy>(samples: &mut [T], per_mille: usize) -> Option<
 pub fn median(values: impl IntoIterator<Item = f64>) -> f64 {
     let mut values: Vec<f64> = values.into_iter().collect();
     values.sort_by(f64::total_cmp);
-    let (low, high) = (values.len().saturating_sub(1) / 2, values.len() / 2);
+    let low = values.len().saturating_sub(1) / 2;
+    let high = values.len() / 2;
     match (values.get(low), values.get(high)) {
         (Some(low), Some(high)) => f64::midpoint(*low, *high),
         _ => f64::NAN,

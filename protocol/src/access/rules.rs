@@ -361,7 +361,8 @@ impl NewAccessRule {
             as_set(&mut rule.approvers, Clone::clone);
             as_set(&mut rule.annotations, |annotation| *annotation as u8);
             rule.condition = rule.condition.map(|condition| condition.trim().to_owned());
-            (rule.name, rule.note) = (None, String::new());
+            rule.name = None;
+            rule.note = String::new();
             rule
         };
         normal(self) == normal(other)
@@ -371,9 +372,10 @@ impl NewAccessRule {
     pub fn in_words(&self) -> String {
         fn listed<T: ToString>(before: &str, items: &[T], after: &str) -> String {
             let items: Vec<String> = items.iter().map(ToString::to_string).collect();
-            match items.is_empty() {
-                true => String::new(),
-                false => format!("{before}{}{after}", items.join(", ")),
+            if items.is_empty() {
+                String::new()
+            } else {
+                format!("{before}{}{after}", items.join(", "))
             }
         }
         [

@@ -181,11 +181,11 @@ impl SecretTemplate {
     /// # Errors
     /// [`TemplateError::NearMiss`].
     pub fn check_literal(text: &str) -> Result<(), TemplateError> {
-        match near_miss(text).filter(|_| !Self::is_meant_by(text)) {
-            Some(near) => Err(TemplateError::NearMiss {
+        match near_miss(text) {
+            Some(near) if !Self::is_meant_by(text) => Err(TemplateError::NearMiss {
                 text: near.chars().take(SECRET_NAME_BYTES_MAX).collect(),
             }),
-            None => Ok(()),
+            _ => Ok(()),
         }
     }
 

@@ -245,11 +245,13 @@ mod tests {
 
     #[test]
     fn a_member_that_comes_moves_only_what_it_gets() {
-        let (three, four) = (membership(3), membership(4));
+        let three = membership(3);
+        let four = membership(4);
         let newcomer = NodeId::from_ulid(ulid::Ulid(4));
         for number in 0..1_000 {
             let address = Address::new(EntityKind::Conversation, number.to_string());
-            let (before, after) = (address.owner(&three), address.owner(&four));
+            let before = address.owner(&three);
+            let after = address.owner(&four);
             assert!(
                 before == after || after == Some(newcomer),
                 "{address} moved between old members"

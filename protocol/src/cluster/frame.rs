@@ -66,7 +66,8 @@ impl std::fmt::Display for ClusterTiming {
         if let Some(tolerance_ms) = self.stall_tolerance_ms {
             write!(f, "stall_tolerance_ms = {tolerance_ms}, ")?;
         }
-        let (lease_ms, election_ms) = (self.lease_ms, self.election_timeout_ms);
+        let lease_ms = self.lease_ms;
+        let election_ms = self.election_timeout_ms;
         write!(f, "lease_ms = {lease_ms} and election_timeout_ms = {election_ms}")
     }
 }

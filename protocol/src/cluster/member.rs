@@ -143,10 +143,7 @@ impl Member {
             false => host,
         };
         // A machine's own programs may use plain HTTP.
-        let scheme = match has_tls && !is_here {
-            true => "https",
-            false => "http",
-        };
+        let scheme = if has_tls && !is_here { "https" } else { "http" };
         Some(format!("{scheme}://{host}:{port}"))
     }
 

@@ -88,7 +88,8 @@ impl Around {
 /// The position after the array or object that begins at `start`. Not recursive, so that the stack size does not depend
 /// on the text.
 fn nested(bytes: &[u8], start: usize, depth_max: usize) -> Option<usize> {
-    let (mut at, mut around) = (start, Around::default());
+    let mut at = start;
+    let mut around = Around::default();
     loop {
         let first = *bytes.get(at)?;
         if matches!(first, b'{' | b'[') {

@@ -23,8 +23,10 @@ fn opening_in(text: &[u8]) -> usize {
 }
 
 fn deepest(text: &[u8]) -> usize {
-    let (mut depth, mut deepest) = (0_usize, 0_usize);
-    let (mut in_string, mut escaped) = (false, false);
+    let mut depth = 0_usize;
+    let mut deepest = 0_usize;
+    let mut in_string = false;
+    let mut escaped = false;
     for &byte in text {
         if in_string {
             match byte {

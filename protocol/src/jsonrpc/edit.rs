@@ -151,7 +151,8 @@ pub fn into_response(id: &str, member: &str, value: String) -> Vec<u8> {
     for part in [r#"{"jsonrpc":"2.0","id":"#, id, ",\"", member, "\":"] {
         start.extend_from_slice(part.as_bytes());
     }
-    let (length, mut out) = (value.len(), value.into_bytes());
+    let length = value.len();
+    let mut out = value.into_bytes();
     out.reserve_exact(start.len() + 1);
     out.resize(start.len() + length, 0);
     out.copy_within(..length, start.len());
@@ -273,7 +274,11 @@ fn push_with_meta(out: &mut String, params: &str, meta: Edits<'_>) {
 
 /// Writes parameters that do not contain `_meta`.
 fn push_with_new_meta(out: &mut String, params: &str, meta: Edits<'_>) {
-    let members = params.strip_suffix('}').filter(|_| !meta.set.is_empty());
+    let members = if !meta.set.is_empty() {
+        params.strip_suffix('}')
+    } else {
+        None
+    };
     let Some(members) = members else {
         out.push_str(params);
         return;
@@ -354,7 +359,9 @@ pub fn with_valid_escapes(text: &str) -> Cow<'_, str> {
         let digits = text.get(at..at + 6)?.strip_prefix("\\u")?;
         u16::from_str_radix(digits, 16).ok()
     };
-    let (mut valid, mut copied, mut at) = (String::new(), 0, 0);
+    let mut valid = String::new();
+    let mut copied = 0;
+    let mut at = 0;
     while let Some(escape) = text.get(at..).and_then(|rest| rest.find('\\')) {
         at += escape;
         let pair = (code_at(at), code_at(at + 6));

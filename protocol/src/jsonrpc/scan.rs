@@ -102,7 +102,8 @@ fn after_value(bytes: &[u8], start: usize) -> Option<usize> {
 }
 
 fn after_nested(bytes: &[u8], start: usize) -> Option<usize> {
-    let (mut at, mut depth) = (start, 0_usize);
+    let mut at = start;
+    let mut depth = 0_usize;
     loop {
         let byte = *bytes.get(at)?;
         at += 1;

@@ -73,7 +73,8 @@ impl Dialect {
         trace: Option<TraceParent>,
     ) -> String {
         let id = id.to_compact_string();
-        let (mut set, mut remove) = (SmallVec::<[_; 5]>::new(), SmallVec::<[_; 4]>::new());
+        let mut set = SmallVec::<[_; 5]>::new();
+        let mut remove = SmallVec::<[_; 4]>::new();
         match self.era() {
             Era::Modern => set.extend(self.hop_members(client)),
             Era::Legacy => remove.extend(HOP_KEYS),
@@ -150,7 +151,8 @@ pub fn listen(id: u64, capabilities: &serde_json::Value) -> Option<String> {
     if wanted.is_empty() {
         return None;
     }
-    let (mut edits, no_client) = (ObjectEdits::default(), ClientCapabilities::default());
+    let mut edits = ObjectEdits::default();
+    let no_client = ClientCapabilities::default();
     edits.set.extend(Dialect::MODERN.hop_members(&no_client));
     let params = RawValue::from_string(format!(r#"{{"notifications":{{{}}}}}"#, wanted.join(","))).ok()?;
     Some(edit::call(

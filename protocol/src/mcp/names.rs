@@ -65,7 +65,8 @@ pub fn listed_tool_name_within(server: &str, name: &str, chars_max: usize) -> St
     }
     let digest = hex::encode(&Sha256::digest(whole.as_bytes())[..]);
     let room = chars_max - DIGEST_CHARS - 1;
-    let (server, name) = (accepted_characters(server), accepted_characters(name));
+    let server = accepted_characters(server);
+    let name = accepted_characters(name);
     let beginning = match server.as_str() {
         "" => cut(&name, room).to_owned(),
         server => {

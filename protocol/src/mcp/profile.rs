@@ -77,7 +77,8 @@ impl Profile {
         };
         let mut bits = 0;
         if let Some(elicitation) = object(all, "elicitation") {
-            let (form, url) = (object(&elicitation, "form"), object(&elicitation, "url"));
+            let form = object(&elicitation, "form");
+            let url = object(&elicitation, "url");
             // An empty object is how revisions before 2025-11-25 say that forms are understood.
             if form.is_some() || url.is_none() {
                 bits |= Self::ELICITATION_FORM;
@@ -139,9 +140,10 @@ impl Profile {
     /// The profile for a server with a single client, which is notified of changes of the client's `roots`.
     #[must_use]
     pub fn of_one_client(self) -> Self {
-        match self.has(Self::ROOTS) {
-            true => Self(self.0 | Self::ROOTS_CHANGES, self.1),
-            false => self,
+        if self.has(Self::ROOTS) {
+            Self(self.0 | Self::ROOTS_CHANGES, self.1)
+        } else {
+            self
         }
     }
 
@@ -325,7 +327,8 @@ mod tests {
         for nothing in ["{}", "null", "7", r#"{"io.modelcontextprotocol/tasks":{}}"#] {
             assert_eq!(announced(nothing), r#"{"roots":{}}"#, "{nothing}");
         }
-        let (one, other) = (r#"{"x/a":{},"x/b":{}}"#, r#"{ "x/b": {}, "x/a": {} }"#);
+        let one = r#"{"x/a":{},"x/b":{}}"#;
+        let other = r#"{ "x/b": {}, "x/a": {} }"#;
         let of = |extensions: &str| profile(&format!(r#"{{"extensions":{extensions}}}"#));
         assert_eq!(of(one), of(other));
         assert!(!of(one).is_none() && !of(one).can_be_asked());
@@ -350,7 +353,8 @@ mod tests {
     #[test]
     fn only_what_was_declared_may_be_asked() {
         let forms = profile(r#"{"elicitation":{}}"#);
-        let (form, page) = (raw(r#"{"message":"?"}"#), raw(r#"{"mode":"url","url":"x"}"#));
+        let form = raw(r#"{"message":"?"}"#);
+        let page = raw(r#"{"mode":"url","url":"x"}"#);
         assert!(forms.admits("elicitation/create", Some(&form)));
         assert!(!forms.admits("elicitation/create", Some(&page)));
         assert!(!forms.admits("sampling/createMessage", None));

@@ -109,9 +109,10 @@ fn sent_file(url: &str, name: Option<&str>) -> Option<SentFile> {
         .chars()
         .filter(char::is_ascii_alphanumeric)
         .collect();
-    let kind = match media_type.starts_with("image/") {
-        true => "image",
-        false => "file",
+    let kind = if media_type.starts_with("image/") {
+        "image"
+    } else {
+        "file"
     };
     Some(SentFile {
         name: name.map_or_else(|| format!("{kind}.{extension}"), str::to_owned),

@@ -70,7 +70,9 @@ fn beginning(text: &str, bytes_max: usize) -> &str {
 }
 
 fn without_marked(text: &str) -> (String, String) {
-    let (mut question, mut context, mut rest) = (String::new(), String::new(), text);
+    let mut question = String::new();
+    let mut context = String::new();
+    let mut rest = text;
     while let Some((before, marked)) = rest.split_once(MARKED.0) {
         question.push_str(before);
         let (inside, after) = marked.split_once(MARKED.1).unwrap_or((marked, ""));
@@ -100,7 +102,8 @@ fn tagged(text: &str) -> Option<(&str, &str)> {
 /// The text before, inside and after an element with passages. Passages may contain such tags too, so the last end counts.
 fn passages(text: &str) -> Option<(&str, &str, &str)> {
     CONTEXT_TAGS.iter().find_map(|tag| {
-        let (opening, closing) = (format!("<{tag}>"), format!("</{tag}>"));
+        let opening = format!("<{tag}>");
+        let closing = format!("</{tag}>");
         let start = own_line(text, text.find(&opening)?, &opening)?;
         let end = own_line(text, text.rfind(&closing)?, &closing)?;
         (start.end <= end.start).then(|| {

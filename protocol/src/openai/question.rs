@@ -23,7 +23,8 @@ pub struct Unsupported {
 impl Unsupported {
     /// An error in this part of the request.
     pub fn new(param: impl Into<String>, reason: impl Into<String>) -> Self {
-        let (param, reason) = (param.into(), reason.into());
+        let param = param.into();
+        let reason = reason.into();
         Self { param, reason }
     }
 }
@@ -86,7 +87,9 @@ impl Said {
 /// # Errors
 /// If there is no question, or if a part of a message is not supported.
 pub fn question_of(list: &str, messages: &[SentMessage<'_>]) -> Result<ChatQuestion, Unsupported> {
-    let (mut said, mut instructions, mut bytes) = (Vec::new(), Vec::new(), 0);
+    let mut said = Vec::new();
+    let mut instructions = Vec::new();
+    let mut bytes = 0;
     for (place, message) in messages.iter().enumerate() {
         let text = text_of(&message.param, message.content)?;
         bytes += text.len() as u64;

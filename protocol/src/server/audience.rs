@@ -138,9 +138,12 @@ impl Messages {
         let Self::Without(pieces) = self else {
             return text.to_owned();
         };
-        let hide = |text: String, piece: &String| match text.contains(piece.as_str()) {
-            true => text.replace(piece.as_str(), HIDDEN),
-            false => text,
+        let hide = |text: String, piece: &String| {
+            if text.contains(piece.as_str()) {
+                text.replace(piece.as_str(), HIDDEN)
+            } else {
+                text
+            }
         };
         let advised = |text: String, (advice, for_others): &(&str, &str)| text.replace(advice, for_others);
         let text = match text.split_once(OUTPUT_AFTER_CALLS) {
@@ -337,9 +340,10 @@ fn public_address(address: &str) -> String {
     };
     let is_open = |pair: &&str| !super::validate::braced_names(pair).is_empty();
     let query: Vec<&str> = query.split('&').filter(is_open).collect();
-    match query.is_empty() {
-        true => base,
-        false => format!("{base}?{}", query.join("&")),
+    if query.is_empty() {
+        base
+    } else {
+        format!("{base}?{}", query.join("&"))
     }
 }
 

@@ -374,9 +374,10 @@ impl Transport {
                     .query_pairs()
                     .any(|(name, value)| hidden_args::names_credential(&name) && is_clear(&value));
         }
-        let (Self::Stdio { args, .. }, Self::Stdio { args: shown, .. }) =
-            (self, self.without_named_credentials())
-        else {
+        let Self::Stdio { args, .. } = self else {
+            return false;
+        };
+        let Self::Stdio { args: shown, .. } = self.without_named_credentials() else {
             return false;
         };
         // Addresses are shown in their normal form, which alone hides nothing.

@@ -68,7 +68,10 @@ async fn tokyo_is_answered_by_the_time_server_without_a_model() {
 
 #[tokio::test]
 async fn tokyo_is_answered_by_the_time_server_with_the_model() {
-    let (Some(time), Some(models)) = (parts::time(), parts::models()) else {
+    let Some(time) = parts::time() else {
+        return;
+    };
+    let Some(models) = parts::models() else {
         return;
     };
     let node = NodeOptions::default().models(models).start().await;
@@ -79,8 +82,13 @@ async fn tokyo_is_answered_by_the_time_server_with_the_model() {
 
 #[tokio::test]
 async fn the_right_server_is_chosen_among_several() {
-    let (Some(time), Some(everything), Some(memory)) = (parts::time(), parts::everything(), parts::memory())
-    else {
+    let Some(time) = parts::time() else {
+        return;
+    };
+    let Some(everything) = parts::everything() else {
+        return;
+    };
+    let Some(memory) = parts::memory() else {
         return;
     };
     let node = Node::start().await;

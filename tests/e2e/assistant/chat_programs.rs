@@ -147,7 +147,8 @@ async fn respond(node: &Node, request: Value) -> Value {
 
 #[tokio::test]
 async fn instructions_reach_the_language_model() {
-    let (stage, node) = (Stage::start(&[]).await, Node::start().await);
+    let stage = Stage::start(&[]).await;
+    let node = Node::start().await;
     let shop = json!({"name": "shop", "url": stage.tools_url});
     node.api.post("/api/v1/servers", &shop).await.ok();
     node.wait_tools("shop").await;

@@ -125,7 +125,10 @@ async fn document_is_read_found_cited_and_removed() {
 
 #[tokio::test]
 async fn photograph_is_found_by_its_labels() {
-    let (Some(models), Some(photographs)) = (parts::models(), parts::photographs()) else {
+    let Some(models) = parts::models() else {
+        return;
+    };
+    let Some(photographs) = parts::photographs() else {
         return;
     };
     let node = NodeOptions::default().models(models).start().await;
@@ -146,7 +149,10 @@ async fn photograph_is_found_by_its_labels() {
 
 #[tokio::test]
 async fn similar_pictures_are_found() {
-    let (Some(models), Some(photographs)) = (parts::models(), parts::photographs()) else {
+    let Some(models) = parts::models() else {
+        return;
+    };
+    let Some(photographs) = parts::photographs() else {
         return;
     };
     let node = NodeOptions::default().models(models).start().await;
@@ -322,10 +328,8 @@ async fn invalid_file_does_not_stop_the_others() {
         std::fs::write(&path, text).unwrap();
         path.display().to_string()
     };
-    let (empty, good) = (
-        write("empty.txt", ""),
-        write("good.txt", "The notice period is six weeks."),
-    );
+    let empty = write("empty.txt", "");
+    let good = write("good.txt", "The notice period is six weeks.");
     let missing = node.scratch().join("missing.txt").display().to_string();
     let added = node.cli(&["document", "add", &empty, &missing, &good]).await;
     assert_eq!(added.code, Some(1), "{added:?}");
@@ -498,7 +502,9 @@ async fn three_hundred_pages_are_read_in_bounded_memory() {
             .join("\n")
     };
     let pages: Vec<String> = (0..300).map(page).collect();
-    let (began, api, pid) = (Instant::now(), node.api.clone(), node.pid());
+    let began = Instant::now();
+    let api = node.api.clone();
+    let pid = node.pid();
     let mut reading = std::pin::pin!(read(&api, "long.pdf", pdf(&pages)));
     let mut most_bytes = 0;
     let document = loop {

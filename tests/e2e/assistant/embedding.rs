@@ -49,7 +49,10 @@ async fn vector(api: &Api, model: &str) -> Answer {
 #[tokio::test]
 async fn an_endpoint_makes_vectors_and_words_are_left_while_it_is_away() {
     let port = troupe_tests::node::free_address().port();
-    let (Some(line), Some(models)) = (parts::embeddings(port, KEY), parts::models()) else {
+    let Some(line) = parts::embeddings(port, KEY) else {
+        return;
+    };
+    let Some(models) = parts::models() else {
         return;
     };
     let key = tempfile::NamedTempFile::new().unwrap(); // for its owner alone, else it is refused

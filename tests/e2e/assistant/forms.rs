@@ -50,10 +50,8 @@ async fn a_legacy_server_on_another_node_gets_the_values_of_its_form() {
     }
     // Requests enter at the node of the server, and the conversation is on the other node.
     let of_server = cluster.owner("mcp-server-everything").await;
-    let (api, id) = (
-        &cluster.nodes[of_server].api,
-        open_at(&cluster, 1 - of_server).await,
-    );
+    let api = &cluster.nodes[of_server].api;
+    let id = open_at(&cluster, 1 - of_server).await;
     let path = format!("/api/v1/conversations/{id}/form");
 
     let turn = run(api, &id, TOOL, true).await;
@@ -86,7 +84,8 @@ async fn a_modern_server_gets_the_reply_and_a_request_for_input_is_no_result() {
     node.add_server_with("desk", &["--generation", "modern"], &desk)
         .await;
     node.wait_tools("desk").await;
-    let (api, id) = (&node.api, open(&node.api).await);
+    let api = &node.api;
+    let id = open(&node.api).await;
     let path = format!("/api/v1/conversations/{id}/form");
 
     let turn = run(api, &id, "desk/confirm", true).await;
@@ -139,7 +138,8 @@ async fn the_model_gets_the_instructions_and_the_time_zone_of_this_user_only() {
     let node = script.node().await;
     let new = json!({ "name": "ada-key", "role": "user" });
     let made = node.api.post("/api/v1/keys", &new).await.ok();
-    let (ada, path) = (node.api.with_key(made["key"].as_str()), "/api/v1/instructions");
+    let ada = node.api.with_key(made["key"].as_str());
+    let path = "/api/v1/instructions";
     let too_long = json!({ "text": "a".repeat(8_193) });
     ada.put(path, &too_long).await.problem(422, "T1002");
     ada.put(path, &json!({ "text": OWN })).await.ok();

@@ -61,13 +61,17 @@ fn orders(count: u64) -> (Vec<u8>, Value) {
     let mut file = "order_id,date,customer,region,quantity,unit_price,amount\n".to_owned();
     let mut below = 0;
     for row in 0..count {
-        let (quantity, price) = (1 + row % 9, 99 + row * 7_919 % 8_000);
+        let quantity = 1 + row % 9;
+        let price = 99 + row * 7_919 % 8_000;
         let amount = quantity * price;
         below += if row < 500 { amount } else { 0 };
         let region = ["North", "South", "East", "West"][row as usize % 4];
         let money = |cents: u64| format!("{}.{:02}", cents / 100, cents % 100);
         let day = format!("2025-{:02}-{:02}", 1 + row % 12, 1 + row % 28);
-        let (id, customer, price, amount) = (100_000 + row, row % 997, money(price), money(amount));
+        let id = 100_000 + row;
+        let customer = row % 997;
+        let price = money(price);
+        let amount = money(amount);
         writeln!(
             file,
             "{id},{day},Customer {customer},{region},{quantity},{price},{amount}"
@@ -392,9 +396,11 @@ async fn two_hundred_thousand_rows_are_summed_in_bounded_memory() {
     );
 
     let before = process::resident_bytes(node.pid());
-    let (mut most_bytes, mut times) = (before, Vec::new());
+    let mut most_bytes = before;
+    let mut times = Vec::new();
     for _ in 0..2 {
-        let (began, mut summed) = (Instant::now(), std::pin::pin!(rows(&client, BELOW_100500)));
+        let began = Instant::now();
+        let mut summed = std::pin::pin!(rows(&client, BELOW_100500));
         let sum = loop {
             most_bytes = most_bytes.max(process::resident_bytes(node.pid()));
             if let Ok(sum) = tokio::time::timeout(Duration::from_millis(5), &mut summed).await {

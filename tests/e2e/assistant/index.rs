@@ -167,7 +167,8 @@ async fn the_tools_of_a_catalogue_take_little_and_are_there_again_after_a_restar
         "convert%20a%20pdf",
         "play%20music",
     ];
-    let (mut samples, mut baseline) = (Vec::new(), Vec::new());
+    let mut samples = Vec::new();
+    let mut baseline = Vec::new();
     for word in words.iter().cycle().take(400) {
         let asked = Instant::now();
         node.api.get(&format!("/api/v1/tools/search?q={word}")).await.ok();

@@ -46,7 +46,8 @@ fn assert_without_key(folder: &Path) {
 
 #[tokio::test]
 async fn connecting_a_model_reaches_all_nodes_without_a_model_in_their_file() {
-    let (stage, own) = (Stage::start(&[]).await, Stage::start(&[]).await);
+    let stage = Stage::start(&[]).await;
+    let own = Stage::start(&[]).await;
     let mut cluster = ClusterOptions::default().start(2).await;
     let settings = [
         ("TROUPE_ROUTER_PLANNER_URL", own.model_url.as_str()),
@@ -123,7 +124,8 @@ async fn a_model_that_loads_longer_than_the_request_timeout_is_connected() {
     let options = NodeOptions::default().environment("TROUPE_EDGE_REQUEST_TIMEOUT_MS", "3000");
     let node = options.start().await;
     let connect = ["llm", "connect", &stage.model_url, "--model", "scripted"];
-    let (data, timed_out) = (node.data(), Notify::new());
+    let data = node.data();
+    let timed_out = Notify::new();
     let connecting = cli::run_watched(&data, &connect, |note| {
         if note.contains("still loading") {
             timed_out.notify_one();

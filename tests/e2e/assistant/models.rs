@@ -20,7 +20,8 @@ struct Models {
 
 impl Models {
     async fn connect(node: &Node) -> Self {
-        let (small, large) = (Stage::start(&[]).await, Stage::start(&[]).await);
+        let small = Stage::start(&[]).await;
+        let large = Stage::start(&[]).await;
         let shop = json!({ "name": "shop", "url": small.tools_url });
         node.api.post("/api/v1/servers", &shop).await.ok();
         node.wait_tools("shop").await;
@@ -168,7 +169,8 @@ async fn the_fallback_answers_with_the_instructions_and_the_status_names_the_cau
 
 #[tokio::test]
 async fn a_model_from_the_file_has_the_fallback_and_the_instructions() {
-    let (own, other) = (Stage::start(&[]).await, Stage::start(&[]).await);
+    let own = Stage::start(&[]).await;
+    let other = Stage::start(&[]).await;
     let options = troupe_tests::NodeOptions::default()
         .environment("TROUPE_ROUTER_PLANNER_URL", &own.model_url)
         .environment("TROUPE_ROUTER_PLANNER_MODEL", "own")

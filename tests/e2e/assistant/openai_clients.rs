@@ -197,11 +197,13 @@ fn assert_embeds(seen: &Value) {
 
 #[tokio::test]
 async fn the_official_clients_chat_stream_list_models_and_embed() {
-    let (Some(javascript), Some(python), Some(models)) = (
-        parts::openai_javascript(),
-        parts::openai_python(),
-        parts::models(),
-    ) else {
+    let Some(javascript) = parts::openai_javascript() else {
+        return;
+    };
+    let Some(python) = parts::openai_python() else {
+        return;
+    };
+    let Some(models) = parts::models() else {
         return;
     };
     let options = NodeOptions::default().models(models);
@@ -230,9 +232,13 @@ async fn the_official_clients_chat_stream_list_models_and_embed() {
 
 #[tokio::test]
 async fn the_ai_sdk_and_the_agents_sdk_work_with_their_default_settings() {
-    let (Some(ai_sdk), Some(agents), Some(models)) =
-        (parts::openai_ai_sdk(), parts::openai_agents(), parts::models())
-    else {
+    let Some(ai_sdk) = parts::openai_ai_sdk() else {
+        return;
+    };
+    let Some(agents) = parts::openai_agents() else {
+        return;
+    };
+    let Some(models) = parts::models() else {
         return;
     };
     let options = NodeOptions::default().models(models);
@@ -328,9 +334,13 @@ fn steps<'a>(spans: &'a Value, messages: &mut Vec<&'a str>, nodes: &mut Vec<&'a 
 
 #[tokio::test]
 async fn a_question_is_asked_aloud_at_one_node_and_answered_by_a_server_at_another() {
-    let (Some(client), Some(models), Some(time)) =
-        (parts::openai_realtime(), parts::speech_models(), parts::time())
-    else {
+    let Some(client) = parts::openai_realtime() else {
+        return;
+    };
+    let Some(models) = parts::speech_models() else {
+        return;
+    };
+    let Some(time) = parts::time() else {
         return;
     };
     let cluster = ClusterOptions::default().environment("TROUPE_MODELS", &models.display().to_string());
@@ -374,7 +384,8 @@ async fn a_question_is_asked_aloud_at_one_node_and_answered_by_a_server_at_anoth
         .expect("a trace of what was heard");
     let id = heard["correlation_id"].as_str().unwrap();
     let trace = node.api.get(&format!("/api/v1/traces/{id}")).await.ok();
-    let (mut messages, mut nodes) = (Vec::new(), Vec::new());
+    let mut messages = Vec::new();
+    let mut nodes = Vec::new();
     steps(&trace["roots"], &mut messages, &mut nodes);
     for step in ["transcribe", "UserQueryReceived", "McpResponseReady", "speak"] {
         assert!(messages.contains(&step), "{step}: {trace:#}");

@@ -46,11 +46,9 @@ impl Sample {
     }
 
     fn number(&mut self) -> String {
-        let (small, large, cents) = (
-            self.random.u32(1..1000),
-            self.random.u32(100..1000),
-            self.random.u32(10..100),
-        );
+        let small = self.random.u32(1..1000);
+        let large = self.random.u32(100..1000);
+        let cents = self.random.u32(10..100);
         match self.random.u8(..6) {
             0 => (small % 10).to_string(),
             1 => format!("{small}.{cents}"),
@@ -79,7 +77,8 @@ impl Sample {
     }
 
     fn table(&mut self, amounts_max: usize, words_max: usize) {
-        let (amounts, has_names) = (self.random.usize(1..=amounts_max), self.random.u8(..4) > 0);
+        let amounts = self.random.usize(1..=amounts_max);
+        let has_names = self.random.u8(..4) > 0;
         let look = self.pick(&[
             "width=100%",
             "width=100% cellpadding=5",
@@ -87,10 +86,8 @@ impl Sample {
             "",
             "border=1 width=100%",
         ]);
-        let (side, height) = (
-            self.pick(&["right", "right", "left"]),
-            self.pick(&["top", "middle", "bottom"]),
-        );
+        let side = self.pick(&["right", "right", "left"]);
+        let height = self.pick(&["top", "middle", "bottom"]);
         let _ = write!(self.html, "<table {look}>");
         if has_names {
             self.html.push_str("<tr>");
@@ -115,11 +112,10 @@ impl Sample {
 
     /// A page with a margin and a type of its own.
     fn sheet(&mut self, number: usize) {
-        let (margin, size) = (self.pick(&["0", "3", "10", "20"]), self.random.u8(8..13));
-        let (font, side) = (
-            self.pick(&["serif", "sans-serif", "monospace"]),
-            self.pick(&["left", "justify"]),
-        );
+        let margin = self.pick(&["0", "3", "10", "20"]);
+        let size = self.random.u8(8..13);
+        let font = self.pick(&["serif", "sans-serif", "monospace"]);
+        let side = self.pick(&["left", "justify"]);
         let _ = write!(
             self.html,
             "<style>@page p{number}{{size:A4;margin:{margin}mm}}</style>\
@@ -149,7 +145,8 @@ impl Sample {
 
 fn printed(chromium: &Path, html: &str) -> Vec<u8> {
     let folder = tempfile::tempdir().unwrap();
-    let (page, pdf) = (folder.path().join("page.html"), folder.path().join("page.pdf"));
+    let pdf = folder.path().join("page.pdf");
+    let page = folder.path().join("page.html");
     std::fs::write(&page, html).unwrap();
     let is_root = page.metadata().unwrap().uid() == 0;
     let output = Command::new(chromium)

@@ -62,7 +62,10 @@ fn bitmap() -> Vec<u8> {
 #[tokio::test]
 async fn files_of_servers_are_downloaded_and_go_with_their_conversation() {
     let folder = tempfile::tempdir().unwrap();
-    let (Some(everything), Some(filesystem)) = (parts::everything(), parts::filesystem(folder.path())) else {
+    let Some(everything) = parts::everything() else {
+        return;
+    };
+    let Some(filesystem) = parts::filesystem(folder.path()) else {
         return;
     };
     let sound = b"RIFF\x04\0\0\0WAVE\0\0\0\0";
@@ -105,7 +108,8 @@ async fn files_of_servers_are_downloaded_and_go_with_their_conversation() {
         Step::Says("Here they are."),
     ]);
     let answer = node.ask("fetch the files").await;
-    let (made, results) = (files(&answer), texts(&script.last_request(), "tool"));
+    let made = files(&answer);
+    let results = texts(&script.last_request(), "tool");
     assert_eq!(made.len(), 5, "{results:?}");
     assert!(download(&node.api, &made[0]).await == bitmap());
     assert_eq!(download(&node.api, &made[1]).await, sound);
@@ -152,7 +156,8 @@ async fn a_model_writes_files_until_the_quota_is_reached() {
         Step::Says("It was not saved."),
     ]);
     let answer = node.ask("write the totals").await;
-    let (made, results) = (files(&answer), texts(&script.last_request(), "tool"));
+    let made = files(&answer);
+    let results = texts(&script.last_request(), "tool");
     let csv = "\u{feff}item,amount\r\n'=A1,-2\r\nTür,44\r\n";
     assert_eq!(download(&node.api, &made[0]).await, csv.as_bytes());
     assert_eq!(download(&node.api, &made[1]).await, drawing.as_bytes());

@@ -72,7 +72,10 @@ async fn qdrant_server_serves_all_nodes_and_is_refilled() {
     let port = troupe_tests::node::free_address().port();
     let folder = tempfile::tempdir().unwrap();
     let line = |name: &str| parts::qdrant(&folder.path().join(name), port, KEY);
-    let (Some(models), Some(first_line)) = (parts::models(), line("first")) else {
+    let Some(models) = parts::models() else {
+        return;
+    };
+    let Some(first_line) = line("first") else {
         return;
     };
     let mut server = ServerProcess::start(&first_line, &[]).await;

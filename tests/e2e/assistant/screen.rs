@@ -57,7 +57,8 @@ async fn a_question_about_the_page_is_answered_from_it() {
     let node = looking_through(&browser, &[("TROUPE_GLAZYR_REDACTED", ".account")]).await;
     let answer = node.ask(QUESTION).await;
     assert_eq!(answer["status"], "answered", "{answer:#}");
-    let (said, screen) = (answer["answer"].as_str().unwrap(), &answer["screen"]);
+    let said = answer["answer"].as_str().unwrap();
+    let screen = &answer["screen"];
     assert!(
         said.starts_with("The button at the bottom says “Place order now”."),
         "{said}"
@@ -244,10 +245,10 @@ async fn registered_glazyr_viz_is_used_whatever_its_tools_are_called() {
         return;
     };
     let port = troupe_tests::node::free_address().port();
-    let (Some(flat), Some(tree)) = (
-        parts::glazyr_viz(&browser.url(), "BC", None),
-        parts::glazyr_viz(&browser.url(), "A", Some(port)),
-    ) else {
+    let Some(flat) = parts::glazyr_viz(&browser.url(), "BC", None) else {
+        return;
+    };
+    let Some(tree) = parts::glazyr_viz(&browser.url(), "A", Some(port)) else {
         return;
     };
     let options = NodeOptions::default().environment("TROUPE_GLAZYR_SERVERS", "viz-sse,viz-stdio");

@@ -38,7 +38,8 @@ struct Looked {
 
 /// Asks for a capture that is made after the request.
 async fn look(api: Api) -> Looked {
-    let (asked, asked_ms) = (Instant::now(), Timestamp::now().as_millisecond());
+    let asked = Instant::now();
+    let asked_ms = Timestamp::now().as_millisecond();
     let context = api.get("/api/v1/screen?max_age_ms=0").await.ok();
     let captured: Timestamp = context["captured_at"].as_str().unwrap().parse().unwrap();
     assert!(

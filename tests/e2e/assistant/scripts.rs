@@ -9,7 +9,8 @@ use troupe_tests::{Node, eventually};
 
 /// A node with the server `shop`. Its tool `read` is read-only; `echo` and `wait` may change something.
 async fn shop() -> (Node, HttpUpstream) {
-    let (node, shop) = (Node::start().await, HttpUpstream::start().await);
+    let node = Node::start().await;
+    let shop = HttpUpstream::start().await;
     node.cli(&["server", "add", "shop", "--url", &shop.url])
         .await
         .ok();

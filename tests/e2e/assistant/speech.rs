@@ -93,7 +93,10 @@ async fn node_without_models_uses_another_node_for_speech() {
 
 #[tokio::test]
 async fn spanish_is_understood_with_a_multilingual_model() {
-    let (Some(models), Some(languages)) = (parts::speech_models(), parts::languages()) else {
+    let Some(models) = parts::speech_models() else {
+        return;
+    };
+    let Some(languages) = parts::languages() else {
         return;
     };
     let said = std::fs::read(languages.join("es-agent-newlocation.wav")).unwrap();

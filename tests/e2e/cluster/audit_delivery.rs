@@ -61,7 +61,8 @@ async fn delivery_outlasts_an_outage_of_the_receiver_and_the_death_of_the_leader
         taken.into_iter().find(|entry| entry["person"]["name"] == "ada")
     })
     .await;
-    let (id, digest) = (entry["id"].as_str().unwrap(), entry["digest"].as_str().unwrap());
+    let id = entry["id"].as_str().unwrap();
+    let digest = entry["digest"].as_str().unwrap();
     eventually("the entry at the collector", SETTLED_WITHIN, async || {
         let mut logs = collector.logs().into_iter();
         logs.find(|log| log.text.contains(id) && log.text.contains(digest))

@@ -61,7 +61,8 @@ async fn quotas_limit_each_user_and_the_status_warns_before_the_cluster_is_full(
         .environment("TROUPE_CAPACITY_DOCUMENT_BYTES_PER_USER_MAX", "2000")
         .start()
         .await;
-    let (ada, bob) = (add_user(&node, "ada").await, add_user(&node, "bob").await);
+    let ada = add_user(&node, "ada").await;
+    let bob = add_user(&node, "bob").await;
     let add = async |api: &Api, text: String| {
         Answer::of(
             api.request(Method::POST, "/api/v1/documents?name=note.txt")
@@ -107,7 +108,8 @@ async fn servers_rules_and_keys_have_limits_that_name_their_remedies() {
         ("access deny everyone troupe", "access remove", "access_rules"),
         ("key add second", "key revoke", "keys"),
     ] {
-        let (refusal, setting) = (run(line).await.failed(), format!("capacity.{resource}_max"));
+        let refusal = run(line).await.failed();
+        let setting = format!("capacity.{resource}_max");
         assert!(
             refusal.contains(command) && refusal.contains(&setting),
             "{refusal}"

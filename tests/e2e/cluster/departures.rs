@@ -26,7 +26,8 @@ struct History {
 
 impl History {
     async fn make() -> Self {
-        let (cluster, upstream) = (Cluster::start(5).await, HttpUpstream::start().await);
+        let cluster = Cluster::start(5).await;
+        let upstream = HttpUpstream::start().await;
         let first = &cluster.nodes[0];
         let shop = json!({ "name": "shop", "url": upstream.url });
         first.api.post("/api/v1/servers", &shop).await.ok();
@@ -120,7 +121,8 @@ fn holds(path: &Path, text: &str) -> bool {
 
 /// Calls through a node until it serves no more, and returns the number of results.
 async fn call_until_gone(node: &Node) -> usize {
-    let (mut answered, call) = (0, json!({ "arguments": { "text": "late" } }));
+    let mut answered = 0;
+    let call = json!({ "arguments": { "text": "late" } });
     eventually("a leaving node serves no more", SETTLED_WITHIN, async || {
         let request = node
             .api

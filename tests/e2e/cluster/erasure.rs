@@ -134,7 +134,8 @@ async fn an_erased_person_leaves_no_words_on_any_node() {
     let cluster = options.start(3).await;
     add_servers(&cluster).await;
     let first = &cluster.nodes[0];
-    let (ada, ben) = (add_user(first, "adeline").await, add_user(first, "ben").await);
+    let ada = add_user(first, "adeline").await;
+    let ben = add_user(first, "ben").await;
     work(&ada, ADA).await;
     work(&ben, BEN).await;
     tokio::select! {
@@ -226,7 +227,8 @@ async fn a_removed_user_is_erased_apart_from_a_namesake_and_on_a_node_that_retur
     cluster.wait_state(2, "down").await;
     cluster.wait_writable(0, "probe").await;
 
-    let (first, id) = (&cluster.nodes[0], id.as_str().unwrap());
+    let first = &cluster.nodes[0];
+    let id = id.as_str().unwrap();
     let refusal = first.cli(&["user", "erase", "ada", "--yes"]).await.failed();
     assert!(refusal.contains(id), "{refusal}");
     let unconfirmed = first.cli(&["user", "erase", id]).await;

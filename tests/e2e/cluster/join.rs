@@ -157,7 +157,8 @@ async fn a_removed_node_stops_and_its_data_folder_cannot_rejoin() {
 #[tokio::test]
 async fn a_node_drains_a_lost_node_and_removes_itself() {
     let mut cluster = Cluster::start(2).await;
-    let (own, other) = (Cluster::name(0), Cluster::name(1));
+    let own = Cluster::name(0);
+    let other = Cluster::name(1);
     cluster.kill(1).await;
     cluster.wait_state(1, "down").await;
     let drained = cluster.nodes[0].cli(&["node", "drain", &other]).await;

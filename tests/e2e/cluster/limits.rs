@@ -71,7 +71,8 @@ fn a_limit_of_three_nodes_is_used_and_never_exceeded() {
             let upstream = HttpUpstream::start_at(network.router()).await;
             shop_in(&cluster, &upstream, &json!({ "calls": LIMIT, "per": "minute" })).await;
             cluster.wait_voters(3).await; // before, losing one may lose the majority
-            let (began, is_over) = (Instant::now(), Arc::new(AtomicBool::new(false)));
+            let began = Instant::now();
+            let is_over = Arc::new(AtomicBool::new(false));
             let mut clients = JoinSet::new();
             for api in cluster.apis() {
                 for _ in 0..CLIENTS {
@@ -139,7 +140,8 @@ impl Day {
     async fn begin(cluster: Cluster, upstream: &HttpUpstream) -> Self {
         shop_in(&cluster, upstream, &daily()).await;
         cluster.wait_voters(3).await;
-        let (api, mut keys) = (&cluster.nodes[0].api, Vec::new());
+        let api = &cluster.nodes[0].api;
+        let mut keys = Vec::new();
         for user in 0..USERS {
             let name = format!("user-{user}");
             api.post("/api/v1/users", &json!({ "name": name })).await.ok();

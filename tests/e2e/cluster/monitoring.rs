@@ -92,9 +92,10 @@ async fn an_alert_fires_while_a_server_is_down() {
         .collect();
     let is_present = |line: &&str| {
         let mut words = line.split([' ', '{']);
-        let name = match line.starts_with('#') {
-            true => words.nth(2),
-            false => words.next(),
+        let name = if line.starts_with('#') {
+            words.nth(2)
+        } else {
+            words.next()
         };
         !name.is_some_and(|name| deprecated.contains(name))
     };
@@ -219,7 +220,8 @@ async fn all_nodes_warn_of_a_failing_tool_until_a_person_or_a_success_ends_that(
 #[tokio::test]
 async fn a_node_that_joins_later_names_a_revoked_key() {
     let mut cluster = ClusterOptions::default().start(1).await;
-    let (api, new) = (&cluster.nodes[0].api, json!({ "name": "old", "role": "user" }));
+    let api = &cluster.nodes[0].api;
+    let new = json!({ "name": "old", "role": "user" });
     let key = api.post("/api/v1/keys", &new).await.ok();
     let path = format!("/api/v1/keys/{}", key["id"].as_str().unwrap());
     api.delete(&path).await.ok();

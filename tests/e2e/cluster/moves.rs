@@ -154,10 +154,8 @@ async fn a_planned_stop_finishes_running_calls_and_new_calls_wait() {
     let gate = Gate::register(&cluster).await;
     let owner = cluster.owner("gate.sh").await;
     wait_members_stored(&cluster, owner).await;
-    let (caller, other) = (
-        &cluster.nodes[(owner + 1) % 3].api,
-        &cluster.nodes[(owner + 2) % 3].api,
-    );
+    let caller = &cluster.nodes[(owner + 1) % 3].api;
+    let other = &cluster.nodes[(owner + 2) % 3].api;
     let stopping = async {
         gate.wait_calls("act", 1).await;
         process::signal(cluster.nodes[owner].pid(), "TERM");

@@ -223,7 +223,8 @@ async fn the_leader_logs_the_loss_and_return_of_a_follower_once_each() {
     const WRITES: usize = 20;
     let mut cluster = Cluster::start(3).await;
     cluster.wait_settled().await;
-    let (leader, follower) = (cluster.leader().await, cluster.follower().await);
+    let leader = cluster.leader().await;
+    let follower = cluster.follower().await;
     let lines = |cluster: &Cluster, part: &str| cluster.nodes[leader].log().matches(part).count();
     let before = lines(&cluster, "node reachable again");
     let unreachable = lines(&cluster, "node unreachable");

@@ -62,7 +62,8 @@ async fn a_server_moves_with_its_versions_while_the_registry_is_away_or_has_newe
 
     let (first, second) = eventually("a second node has the packages", SETTLED_WITHIN, async || {
         let placement = placement(&cluster.nodes[0]).await;
-        let (first, second) = (index_of(&placement["nodes"][0])?, index_of(&placement["second"])?);
+        let first = index_of(&placement["nodes"][0])?;
+        let second = index_of(&placement["second"])?;
         has_installation(&cluster.nodes[second]).then_some((first, second))
     })
     .await;

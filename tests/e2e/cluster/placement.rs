@@ -14,7 +14,8 @@ fn path_with(folder: &Path) -> String {
 
 /// Registers a server through the first node, and waits until it is online. Returns its node.
 async fn add(cluster: &Cluster, server: Value) -> usize {
-    let (first, name) = (&cluster.nodes[0], server["name"].as_str().unwrap());
+    let first = &cluster.nodes[0];
+    let name = server["name"].as_str().unwrap();
     first.api.post("/api/v1/servers", &server).await.ok();
     first.wait_online(name).await;
     cluster.node_of(name).await
@@ -35,7 +36,8 @@ async fn assert_drain_is_refused(api: &Api, node: usize, server: &str) {
 
 #[tokio::test]
 async fn servers_run_where_their_program_and_their_label_are_and_joins_break_nothing() {
-    let (folder, usual_path) = (tempfile::tempdir().unwrap(), std::env::var("PATH").unwrap());
+    let folder = tempfile::tempdir().unwrap();
+    let usual_path = std::env::var("PATH").unwrap();
     notes::install(folder.path(), "rare-tool");
     let options = ClusterOptions::default().environment("PATH", &path_with(folder.path()));
     let mut cluster = options.start(1).await;
@@ -81,7 +83,8 @@ async fn servers_run_where_their_program_and_their_label_are_and_joins_break_not
             let free = add(cluster, json!({ "name": "free", "command": notes::PROGRAM })).await;
             assert_eq!(free, 1, "the node with the fewest servers");
 
-            let (api, event_before) = (cluster.nodes[0].api.clone(), cluster.latest_event().await);
+            let api = cluster.nodes[0].api.clone();
+            let event_before = cluster.latest_event().await;
             api.patch("/api/v1/servers/free", &json!({ "on": "node-2" }))
                 .await
                 .ok();
@@ -131,7 +134,8 @@ async fn a_server_that_wrote_to_its_disk_stays_until_it_is_moved_without_its_fil
             cluster.nodes[0].add_server("memory", &memory).await;
             let owner = cluster.node_of("memory").await;
             let witness = (owner + 1) % 3;
-            let (name, target) = (Cluster::name(owner), Cluster::name(witness));
+            let name = Cluster::name(owner);
+            let target = Cluster::name(witness);
             let api = cluster.nodes[witness].api.clone();
             let placement = cluster.wait_placed_on("memory", owner).await;
             assert!(placement["bound_by"].is_null(), "{placement}");
@@ -201,7 +205,8 @@ async fn compiled_modules_and_read_only_tools_bind_no_server_but_a_late_or_small
     let mut cluster = ClusterOptions::default().start_with_homes(1, folder.path()).await;
     cluster
         .explained(async |cluster: &mut Cluster| {
-            let (node, api) = (&cluster.nodes[0], &cluster.nodes[0].api);
+            let node = &cluster.nodes[0];
+            let api = &cluster.nodes[0].api;
             let call = async |server: &str, tool: &str, arguments: Value| {
                 try_call(api, server, tool, &arguments).await.unwrap();
                 api.get(&format!("/api/v1/servers/{server}")).await.ok()["placement"]["bound_by"].take()
@@ -233,7 +238,8 @@ async fn a_named_path_keeps_a_server_at_the_node_that_was_given_it() {
     let mut cluster = Cluster::start(2).await;
     cluster
         .explained(async |cluster: &mut Cluster| {
-            let (first, second) = (&cluster.nodes[0], &cluster.nodes[1]);
+            let first = &cluster.nodes[0];
+            let second = &cluster.nodes[1];
             let line = [
                 "server",
                 "add",
@@ -307,7 +313,8 @@ async fn a_move_whose_start_fails_goes_back_with_the_files() {
         return;
     }
     let folder = tempfile::tempdir().unwrap();
-    let (sound, broken) = (folder.path().join("sound"), folder.path().join("broken"));
+    let sound = folder.path().join("sound");
+    let broken = folder.path().join("broken");
     notes::install(&sound, "picky-tool");
     notes::install(&broken, "picky-tool");
     std::fs::write(broken.join("picky-tool"), "#!/bin/sh\nexit 1\n").unwrap();
@@ -350,7 +357,8 @@ async fn a_home_above_the_size_and_a_writable_path_bind_their_servers() {
     let mut cluster = options.start(2).await;
     cluster
         .explained(async |cluster: &mut Cluster| {
-            let (first, api) = (&cluster.nodes[0], &cluster.nodes[0].api);
+            let first = &cluster.nodes[0];
+            let api = &cluster.nodes[0].api;
             first
                 .add_server_with("hoarder", &["--sandbox"], &notes::command("hoarder"))
                 .await;
@@ -394,7 +402,8 @@ async fn a_server_that_is_no_longer_stateless_keeps_the_files_that_it_uses() {
             cluster.nodes[0]
                 .add_server_with("notes", &options, &notes::command("notes"))
                 .await;
-            let (api, event_before) = (cluster.nodes[2].api.clone(), cluster.latest_event().await);
+            let api = cluster.nodes[2].api.clone();
+            let event_before = cluster.latest_event().await;
             notes::write(&api, "notes", "old").await;
             let command = ["server", "set", "notes", "--stateless", "--on", "node-1"];
             cluster.nodes[0].cli(&command).await.ok();

@@ -58,7 +58,8 @@ fn readers(apis: &[Api], server: &'static str) -> Load<Vec<Attempt>> {
         let node = client % apis.len();
         let api = apis[node].clone();
         async move {
-            let (mut attempts, arguments) = (Vec::new(), json!({}));
+            let mut attempts = Vec::new();
+            let arguments = json!({});
             while pace.beat().await.is_some() {
                 let call = async { try_call(&api, server, "work", &arguments).await.map(drop) };
                 attempts.push(pace.attempt(node, call).await);
@@ -70,7 +71,8 @@ fn readers(apis: &[Api], server: &'static str) -> Load<Vec<Attempt>> {
 
 /// Each session has its own process, which answers whichever node takes the call.
 async fn assert_sessions_keep_their_processes(apis: &[Api], server: &str) {
-    let (path, arguments) = (format!("/mcp/servers/{server}"), json!({}));
+    let path = format!("/mcp/servers/{server}");
+    let arguments = json!({});
     let mut of_sessions = BTreeSet::new();
     for first in apis {
         let session = Session::open(first, &path).await.unwrap();
@@ -100,7 +102,8 @@ async fn three_replicas_share_the_calls_and_no_read_fails_when_a_node_is_killed(
             add(cluster, "personal", 3, "per_session").await;
             assert_sessions_keep_their_processes(&apis, "personal").await;
 
-            let (began, load) = (Instant::now(), readers(&apis[..2], "worker"));
+            let began = Instant::now();
+            let load = readers(&apis[..2], "worker");
             load.wait_success("a call before the kill").await;
             cluster.kill(2).await;
             cluster.wait_settled().await;
@@ -133,13 +136,15 @@ async fn calls_per_second(apis: &[Api], server: &str) -> f64 {
 #[ignore = "benchmark: make bench-replicas"]
 async fn three_replicas_make_almost_three_times_the_calls_of_one() {
     let cluster = Cluster::start(3).await;
-    let (apis, mut rates) = (cluster.apis(), Vec::new());
+    let apis = cluster.apis();
+    let mut rates = Vec::new();
     for (server, replicas) in [("single", 1), ("triple", 3)] {
         add(&cluster, server, replicas, "shared").await;
         wait_processes(&apis[0], server, replicas).await;
         rates.push(calls_per_second(&apis, server).await);
     }
-    let (one, three) = (rates[0], rates[1]);
+    let one = rates[0];
+    let three = rates[1];
     let gain = three / one;
     figure(
         "calls of three replicas of a server with one thread, beside one",

@@ -25,7 +25,8 @@ async fn counts(scene: &Scene) -> [u64; 2] {
 async fn stalls(servers: usize, stall: Duration, groups: &[&[usize]]) {
     let mut scene = Scene::set(3, JOURNAL_SERVER).await;
     let more = scene.add_placed(servers - 1, JOURNAL_SERVER).await;
-    let (traffic, apis) = (scene.traffic().await, scene.cluster.apis());
+    let traffic = scene.traffic().await;
+    let apis = scene.cluster.apis();
     let pause = Duration::from_millis(100);
     let loads: Vec<_> = more
         .iter()
@@ -71,7 +72,8 @@ async fn fifty_stalls_of_three_seconds_cost_nine_servers_no_process_and_no_call(
 #[tokio::test]
 async fn a_follower_that_was_declared_down_returns_without_an_election() {
     let mut scene = Scene::set(3, JOURNAL_SERVER).await;
-    let ([term, _], follower) = (counts(&scene).await, scene.cluster.follower().await);
+    let [term, _] = counts(&scene).await;
+    let follower = scene.cluster.follower().await;
     scene.cluster.pause(follower);
     scene.cluster.wait_settled().await;
     tokio::time::sleep(STALL_TOLERANCE / 2).await; // the others close their links

@@ -73,7 +73,8 @@ async fn calls_through_a_killed_node_have_one_record_each_and_are_reported() {
     let mut cluster = Cluster::start(3).await;
     let _journal = add_server(&cluster.nodes[0]).await;
     let alpha = cluster.node_of(SERVER).await;
-    let (beta, gamma) = ((alpha + 1) % 3, (alpha + 2) % 3);
+    let beta = (alpha + 1) % 3;
+    let gamma = (alpha + 2) % 3;
     cluster.nodes[gamma].wait_online(SERVER).await;
     begin_calls(&cluster.nodes[gamma], 4);
     eventually("the notes on a second node", SETTLED_WITHIN, async || {
@@ -136,7 +137,8 @@ async fn a_single_node_records_the_call_during_which_it_was_killed() {
 
 #[tokio::test]
 async fn the_true_record_replaces_the_unknown_one_when_a_stalled_node_continues() {
-    let (mut cluster, shop) = (Cluster::start(3).await, HttpUpstream::start().await);
+    let mut cluster = Cluster::start(3).await;
+    let shop = HttpUpstream::start().await;
     let stalled = cluster.follower().await;
     let others = [(stalled + 1) % 3, (stalled + 2) % 3];
     let node = &cluster.nodes[stalled];

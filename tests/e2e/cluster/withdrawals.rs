@@ -93,7 +93,8 @@ async fn a_node_without_a_majority_trusts_its_keys_for_a_bounded_time() {
     // The loss of the majority shows within a lease; the rest is for the calls before the bound.
     let bound_ms = (STALL_TOLERANCE * 4).as_millis().to_string();
     let options = ClusterOptions::default().environment("TROUPE_CLUSTER_ISOLATION_MS_MAX", &bound_ms);
-    let (mut cluster, upstream) = (options.start(3).await, HttpUpstream::start().await);
+    let mut cluster = options.start(3).await;
+    let upstream = HttpUpstream::start().await;
     let shop = json!({ "name": "shop", "url": upstream.url });
     cluster.nodes[0].api.post("/api/v1/servers", &shop).await.ok();
     let key = add_ada(&cluster.nodes[0]).await;
@@ -101,10 +102,8 @@ async fn a_node_without_a_majority_trusts_its_keys_for_a_bounded_time() {
     for node in &cluster.nodes {
         node.wait_online("shop").await;
     }
-    let (admin, ada) = (
-        cluster.nodes[0].api.clone(),
-        cluster.nodes[2].api.with_key(Some(&key)),
-    );
+    let admin = cluster.nodes[0].api.clone();
+    let ada = cluster.nodes[2].api.with_key(Some(&key));
     call(&ada).await.ok();
 
     // Node 2 misses the withdrawal.

@@ -18,7 +18,10 @@ async fn bound_servers(cluster: &Cluster) -> Vec<Value> {
 #[tokio::test]
 async fn the_time_server_fails_over_and_sqlite_never_answers_from_another_file() {
     // The same path is another file at each node, as on separate hosts.
-    let (Some(time), Some(sqlite)) = (parts::time(), parts::sqlite(Path::new("~/shop.db"))) else {
+    let Some(time) = parts::time() else {
+        return;
+    };
+    let Some(sqlite) = parts::sqlite(Path::new("~/shop.db")) else {
         return;
     };
     // Writes to a folder in memory would not be seen.

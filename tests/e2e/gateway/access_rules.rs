@@ -69,7 +69,8 @@ impl Bed {
     /// Calls the tool with a text; returns whether the call reached the server.
     async fn notes(&self, way: &str, key: &str, text: &str) -> bool {
         let node = &self.cluster.nodes[1];
-        let (api, arguments) = (node.api.with_key(Some(key)), json!({ "text": text }));
+        let api = node.api.with_key(Some(key));
+        let arguments = json!({ "text": text });
         match way {
             "REST" => {
                 let body = json!({ "arguments": arguments });
@@ -199,15 +200,16 @@ async fn every_way_in_decides_alike() {
 async fn lists_and_searches_show_only_what_may_be_called() {
     let bed = Bed::start().await;
     let (key, api) = bed.key(json!({ "name": "ada", "role": "user" })).await;
-    let shown = async |list: &str| match list.starts_with("/mcp") {
-        true => match mcp::try_connect(&bed.cluster.nodes[1].url(list), Some(&key), Era::Modern).await {
-            Ok(client) => mcp::tool_names(&client)
-                .await
-                .iter()
-                .any(|name| name.ends_with("note")),
-            Err(_) => false,
-        },
-        false => {
+    let shown = async |list: &str| {
+        if list.starts_with("/mcp") {
+            match mcp::try_connect(&bed.cluster.nodes[1].url(list), Some(&key), Era::Modern).await {
+                Ok(client) => mcp::tool_names(&client)
+                    .await
+                    .iter()
+                    .any(|name| name.ends_with("note")),
+                Err(_) => false,
+            }
+        } else {
             let answer = api.get(list).await;
             let words = ["ledger", "desk", r#""name":"note""#];
             answer.status == 200 && words.iter().any(|word| answer.text.contains(word))
@@ -299,8 +301,10 @@ async fn a_withdrawn_right_ends_open_streams_at_other_nodes() {
 
 #[tokio::test]
 async fn a_new_rule_ends_running_calls_at_other_nodes() {
-    let (cluster, upstream) = (Cluster::start(2).await, HttpUpstream::start().await);
-    let (first, second) = (&cluster.nodes[0], &cluster.nodes[1]);
+    let cluster = Cluster::start(2).await;
+    let upstream = HttpUpstream::start().await;
+    let first = &cluster.nodes[0];
+    let second = &cluster.nodes[1];
     let body = json!({ "name": "shop", "url": upstream.url });
     first.api.post("/api/v1/servers", &body).await.ok();
     second.wait_online("shop").await;
@@ -310,7 +314,8 @@ async fn a_new_rule_ends_running_calls_at_other_nodes() {
     let long = json!({ "ms": 60_000 });
 
     let mut calls = JoinSet::new();
-    let (api, body) = (second.api.with_key(Some(key)), json!({ "arguments": long }));
+    let api = second.api.with_key(Some(key));
+    let body = json!({ "arguments": long });
     calls.spawn(async move { api.post("/api/v1/servers/shop/tools/wait/call", &body).await.text });
     for era in Era::BOTH {
         let client = mcp::connect(&second.url("/mcp"), Some(key), era).await;

@@ -208,7 +208,8 @@ async fn a_shared_login_is_completed_at_another_node() {
 
 #[tokio::test]
 async fn people_without_an_account_see_the_tools_of_the_administrators_login() {
-    let (tracker, node) = (IssueTracker::start().await, Node::start().await);
+    let tracker = IssueTracker::start().await;
+    let node = Node::start().await;
     let add = [
         "server",
         "add",
@@ -287,7 +288,8 @@ async fn wait_used(ada: &Api) {
 
 #[tokio::test]
 async fn a_person_enters_a_token_and_disconnects_the_account() {
-    let (tracker, node) = (IssueTracker::start().await, Node::start().await);
+    let tracker = IssueTracker::start().await;
+    let node = Node::start().await;
     let header = "Authorization: Bearer ${secret:mine/token}";
     let add = [
         "server",
@@ -300,7 +302,8 @@ async fn a_person_enters_a_token_and_disconnects_the_account() {
     ];
     node.cli(&add).await.ok();
     let key = key_of(&node, "ada").await;
-    let (ada, account) = (node.api.with_key(Some(&key)), "/api/v1/accounts/tracker");
+    let ada = node.api.with_key(Some(&key));
+    let account = "/api/v1/accounts/tracker";
     let token = |token: &str| json!({ "values": { "token": token } });
 
     let rejected = ada.put(account, &token("guessed")).await.ok();

@@ -57,7 +57,9 @@ async fn an_approval_outlives_its_node_and_makes_exactly_one_call() {
     cluster.wait_voters(3).await; // before, losing one may lose the majority
     let key = ask_for_notes(&cluster.nodes[0], json!([])).await;
     let ada = |node: usize| cluster.nodes[node].api.with_key(Some(&key));
-    let (first, second, third) = (ada(0), ada(1), ada(2));
+    let first = ada(0);
+    let second = ada(1);
+    let third = ada(2);
     let held = tokio::spawn(note(first, "pay"));
     let admin = cluster.nodes[1].api.clone();
     let approval = eventually("the approval", WITHIN, async || pending(&admin).await.pop()).await;
@@ -272,7 +274,8 @@ async fn approve_in_browser(node: &Node, login: Value, path: &str) -> Answer {
 
 #[tokio::test]
 async fn every_rule_that_covers_a_call_is_satisfied() {
-    let (cluster, stage) = (Cluster::start(2).await, Stage::start(&[]).await);
+    let cluster = Cluster::start(2).await;
+    let stage = Stage::start(&[]).await;
     let [first, second] = [&cluster.nodes[0], &cluster.nodes[1]];
     add_shop(first, &stage).await;
     let ada = first.api.with_key(Some(&add_user(first, "ada").await));
@@ -348,7 +351,8 @@ async fn the_caller_confirms_and_an_approver_decides() {
 
 #[tokio::test]
 async fn administrators_decide_for_an_empty_group() {
-    let (node, stage) = (Node::start().await, Stage::start(&[]).await);
+    let node = Node::start().await;
+    let stage = Stage::start(&[]).await;
     add_shop(&node, &stage).await;
     let ada = node.api.with_key(Some(&add_user(&node, "ada").await));
     node.cli(&["group", "add", "managers"]).await.ok();

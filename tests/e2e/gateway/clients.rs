@@ -154,7 +154,8 @@ async fn many_clients_share_one_server_at_once() {
     node.add_server("everything", &everything).await;
     let url = node.url("/mcp/servers/everything");
     let work = (0..CLIENTS).map(|client_number| {
-        let (url, key) = (url.clone(), node.key.clone());
+        let url = url.clone();
+        let key = node.key.clone();
         async move {
             let era = Era::BOTH[client_number % 2];
             let client = mcp::connect(&url, Some(&key), era).await;

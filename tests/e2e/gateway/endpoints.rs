@@ -113,7 +113,9 @@ fn code(answer: &Answer) -> i64 {
 async fn written(node: &Node, request: RequestBuilder) -> TcpStream {
     let request = request.build().unwrap();
     let body = request.body().and_then(reqwest::Body::as_bytes).unwrap();
-    let (method, path, host) = (request.method(), request.url().path(), node.listen);
+    let method = request.method();
+    let path = request.url().path();
+    let host = node.listen;
     let mut head = format!(
         "{method} {path} HTTP/1.1\r\nhost: {host}\r\ncontent-length: {}\r\n",
         body.len()
@@ -559,7 +561,8 @@ async fn subscribers_are_notified_of_changes_of_their_resource() {
     node.add_server("everything", &everything).await;
     let session = Session::open(&node.api, "/mcp/servers/everything").await;
     let other = Session::open(&node.api, "/mcp/servers/everything").await;
-    let (mut stream, mut others_stream) = (session.listen().await, other.listen().await);
+    let mut stream = session.listen().await;
+    let mut others_stream = other.listen().await;
     let uri = "demo://resource/dynamic/text/1";
     let subscribed = session.ask(2, "resources/subscribe", json!({ "uri": uri })).await;
     assert_eq!(subscribed["result"], json!({}), "{subscribed}");

@@ -209,7 +209,8 @@ fn case() -> impl Strategy<Value = Case> {
     let parts = (id, method, value(), unknown_members(), unknown_members(), value());
     parts.prop_map(|(id, method, arguments, params, result, extension)| {
         let named = format!(r#""name":"echo","arguments":{{"given":{arguments}}}"#);
-        let (params, extension) = (format!("{named}{params}"), extension);
+        let params = format!("{named}{params}");
+        let extension = extension;
         Case {
             id,
             method,
@@ -230,7 +231,9 @@ async fn send(node: &Node, session: Option<&Session>, path: &str, case: &Case) -
         ),
     };
     let meta = format!(r#"{{"vendor/extension": {}{hop}}}"#, case.extension);
-    let (id, method, params) = (&case.id, case.method, &case.params);
+    let id = &case.id;
+    let method = case.method;
+    let params = &case.params;
     let body =
         format!(r#"{{"jsonrpc":"2.0","id":{id},"method":"{method}","params":{{{params},"_meta":{meta}}}}}"#);
     let request = node.api.request(reqwest::Method::POST, path);

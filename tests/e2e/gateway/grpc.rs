@@ -208,10 +208,8 @@ async fn errors_say_whose_mistake_it_was() {
 #[tokio::test]
 async fn a_service_with_tls_is_registered_with_its_proto_file_and_metadata() {
     let folder = tempfile::tempdir().unwrap();
-    let (certificate, key) = (
-        folder.path().join("certificate.pem"),
-        folder.path().join("key.pem"),
-    );
+    let certificate = folder.path().join("certificate.pem");
+    let key = folder.path().join("key.pem");
     let pair = KeyPair::generate().unwrap();
     let parameters = CertificateParams::new(vec!["localhost".to_owned()]).unwrap();
     std::fs::write(&certificate, parameters.self_signed(&pair).unwrap().pem()).unwrap();
@@ -223,7 +221,8 @@ async fn a_service_with_tls_is_registered_with_its_proto_file_and_metadata() {
     let _service = ServerProcess::start(&line, &[]).await;
     let options = NodeOptions::default().environment("SSL_CERT_FILE", certificate.to_str().unwrap());
     let node = options.start().await;
-    let (url, proto) = (format!("https://localhost:{port}"), parts::grpc_shop_proto());
+    let url = format!("https://localhost:{port}");
+    let proto = parts::grpc_shop_proto();
     let options = [
         "server",
         "add",
@@ -294,7 +293,8 @@ async fn call_on(
     arguments: Value,
     is_over: Arc<AtomicBool>,
 ) -> (usize, Vec<Answer>) {
-    let (mut answered, mut failed) = (0, Vec::new());
+    let mut answered = 0;
+    let mut failed = Vec::new();
     while !is_over.load(Ordering::Relaxed) {
         let answer = call(&api, tool, arguments.clone()).await;
         match answer.status {

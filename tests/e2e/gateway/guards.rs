@@ -18,7 +18,8 @@ const CALL: &str = "/api/v1/servers/shop/tools/echo/call";
 const WITHIN: Duration = Duration::from_secs(60);
 
 async fn shop() -> (Node, HttpUpstream) {
-    let (node, upstream) = (Node::start().await, HttpUpstream::start().await);
+    let node = Node::start().await;
+    let upstream = HttpUpstream::start().await;
     add_shop(&node, &upstream).await;
     (node, upstream)
 }

@@ -88,7 +88,8 @@ async fn the_seed_registry_is_imported() {
     assert_eq!(imported, 441, "{}", report["rejected"]);
 
     // every one is served by the official API, in pages
-    let (mut served, mut cursor) = (0, String::new());
+    let mut served = 0;
+    let mut cursor = String::new();
     loop {
         let page = node
             .api

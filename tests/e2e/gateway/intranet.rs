@@ -33,7 +33,8 @@ async fn start(files: &[&str]) -> (ServerProcess, String) {
 
 #[tokio::test]
 async fn a_server_gets_each_callers_name_and_only_the_balancers_cookie() {
-    let (node, (_server, url)) = (Node::start().await, start(&[]).await);
+    let node = Node::start().await;
+    let (_server, url) = start(&[]).await;
     node.cli(&[
         "server",
         "add",
@@ -76,7 +77,8 @@ async fn the_quota_of_one_server_leaves_the_session_open() {
     let Some(python) = parts::python_1_calls() else {
         return;
     };
-    let (node, (_server, url)) = (Node::start().await, start(&[]).await);
+    let node = Node::start().await;
+    let (_server, url) = start(&[]).await;
     for name in ["crm", "other"] {
         node.cli(&["server", "add", name, "--url", &format!("{url}/mcp"), NAMED])
             .await
@@ -99,7 +101,8 @@ async fn the_quota_of_one_server_leaves_the_session_open() {
 
 #[tokio::test]
 async fn the_handshake_outlasts_a_connection_that_the_server_closes() {
-    let (node, (_server, url)) = (Node::start().await, start(&[]).await);
+    let node = Node::start().await;
+    let (_server, url) = start(&[]).await;
     node.cli(&["server", "add", "crm", "--url", &format!("{url}/closing")])
         .await
         .ok();
@@ -114,13 +117,12 @@ async fn a_certificate_is_trusted_only_for_its_server() {
         node.scratch().join(name).display().to_string()
     };
     let named = |host: &str| CertificateParams::new([host.to_owned()]).unwrap();
-    let (pair, mut authority) = (KeyPair::generate().unwrap(), named("127.0.0.1"));
+    let pair = KeyPair::generate().unwrap();
+    let mut authority = named("127.0.0.1");
     authority.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
     authority.distinguished_name.push(DnType::CommonName, "authority");
-    let (key, root) = (
-        saved("key", pair.serialize_pem()),
-        saved("root", authority.self_signed(&pair).unwrap().pem()),
-    );
+    let key = saved("key", pair.serialize_pem());
+    let root = saved("root", authority.self_signed(&pair).unwrap().pem());
     let issued = |host| {
         saved(
             host,
@@ -130,7 +132,8 @@ async fn a_certificate_is_trusted_only_for_its_server() {
                 .pem(),
         )
     };
-    let (right, of_other_host) = (issued("127.0.0.1"), issued("example.org"));
+    let right = issued("127.0.0.1");
+    let of_other_host = issued("example.org");
     authority.not_after = rcgen::date_time_ymd(2001, 1, 1);
     let expired = saved("expired", authority.self_signed(&pair).unwrap().pem());
     for (own, trusted, works) in [
@@ -176,8 +179,9 @@ async fn a_certificate_is_trusted_only_for_its_server() {
 
 #[tokio::test]
 async fn a_private_document_is_fetched_and_its_service_called_with_client_credentials() {
-    let (node, (_server, url), (_other, elsewhere)) =
-        (Node::start().await, start(&[]).await, start(&[]).await);
+    let node = Node::start().await;
+    let (_server, url) = start(&[]).await;
+    let (_other, elsewhere) = start(&[]).await;
     let document = format!("{url}/openapi.json");
     let add = [
         "server",
@@ -257,7 +261,8 @@ async fn no_call_fails_after_a_pause_around_the_servers_idle_limit() {
     else {
         return;
     };
-    let (node, _uvicorn) = (Node::start().await, ServerProcess::start(&uvicorn, &[]).await);
+    let node = Node::start().await;
+    let _uvicorn = ServerProcess::start(&uvicorn, &[]).await;
     let of_uvicorn = format!("127.0.0.1:{port}");
     let mut servers = Vec::new();
     for number in 0..50_u64 {
@@ -305,7 +310,8 @@ async fn a_server_gets_only_those_headers_of_a_client_that_its_entry_names() {
     let Some((_server, address)) = start_node_server().await else {
         return;
     };
-    let (cluster, url) = (Cluster::start(2).await, format!("http://{address}/mcp"));
+    let cluster = Cluster::start(2).await;
+    let url = format!("http://{address}/mcp");
     let tenant = ["--pass-header", "X-Tenant"];
     let servers = [
         ("open", &tenant[..], json!("north")),

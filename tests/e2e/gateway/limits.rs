@@ -13,7 +13,8 @@ use troupe_tests::{Node, eventually};
 const CALL: &str = "/api/v1/servers/shop/tools/echo/call";
 
 async fn shop() -> (Node, HttpUpstream) {
-    let (node, upstream) = (Node::start().await, HttpUpstream::start().await);
+    let node = Node::start().await;
+    let upstream = HttpUpstream::start().await;
     let body = json!({ "name": "shop", "url": upstream.url });
     node.api.post("/api/v1/servers", &body).await.ok();
     node.wait_online("shop").await;
@@ -393,7 +394,8 @@ async fn assert_explained(api: &Api, path: &str, kind: Option<&str>, words: &str
 #[tokio::test]
 async fn a_call_names_the_rule_key_or_approver_that_decided_it() {
     let (node, _upstream) = shop().await;
-    let (admin, ada) = (&node.api, key_of(&node, "ada", "user", json!({})).await);
+    let admin = &node.api;
+    let ada = key_of(&node, "ada", "user", json!({})).await;
     let operator = key_of(&node, "olga", "operator", json!({})).await;
     let set_rule = async |effect: &str, tool: &str| {
         let rule = json!({ "name": "house-rule", "effect": effect, "callers": ["key:ada"], "servers": ["shop"], "tools": [tool] });
@@ -460,7 +462,8 @@ async fn a_call_names_the_rule_key_or_approver_that_decided_it() {
 #[tokio::test]
 async fn a_call_names_the_guard_or_limit_that_decided_it() {
     let (node, _upstream) = shop().await;
-    let (admin, operator) = (&node.api, key_of(&node, "olga", "operator", json!({})).await);
+    let admin = &node.api;
+    let operator = key_of(&node, "olga", "operator", json!({})).await;
     for (place, words) in [
         ("arguments", "in the arguments."),
         ("results", "after the server had run the call"),
@@ -487,7 +490,8 @@ async fn a_call_names_the_guard_or_limit_that_decided_it() {
 
 #[tokio::test]
 async fn a_call_names_the_default_that_closed_its_server() {
-    let (node, upstream) = (Node::start().await, HttpUpstream::start().await);
+    let node = Node::start().await;
+    let upstream = HttpUpstream::start().await;
     node.cli(&["access", "default", "closed", "--yes"]).await.ok();
     let server = json!({ "name": "shop", "url": upstream.url });
     node.api.post("/api/v1/servers", &server).await.ok();

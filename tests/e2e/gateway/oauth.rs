@@ -28,12 +28,17 @@ async fn logged_in(url: &str, person: &str) -> Value {
 
 #[tokio::test]
 async fn a_client_without_a_key_finds_the_authorization_server_logs_in_and_calls() {
-    let (authorization, address) = (free_address(), free_address());
-    let (Some(line), Some(time)) = (parts::authorization(authorization.port()), parts::time()) else {
+    let authorization = free_address();
+    let address = free_address();
+    let Some(line) = parts::authorization(authorization.port()) else {
+        return;
+    };
+    let Some(time) = parts::time() else {
         return;
     };
     let mut server = ServerProcess::start(&line, &[]).await;
-    let (issuer, origin) = (format!("http://{authorization}"), format!("http://{address}"));
+    let issuer = format!("http://{authorization}");
+    let origin = format!("http://{address}");
     let node = NodeOptions::default()
         .listen(address)
         .environment("TROUPE_OAUTH_ISSUER", &issuer)
@@ -85,12 +90,17 @@ async fn a_client_without_a_key_finds_the_authorization_server_logs_in_and_calls
 
 #[tokio::test]
 async fn an_opaque_token_is_valid_until_it_is_revoked() {
-    let (authorization, address) = (free_address(), free_address());
-    let (Some(line), Some(time)) = (parts::authorization(authorization.port()), parts::time()) else {
+    let authorization = free_address();
+    let address = free_address();
+    let Some(line) = parts::authorization(authorization.port()) else {
+        return;
+    };
+    let Some(time) = parts::time() else {
         return;
     };
     let _server = ServerProcess::start(&line, &[("OPAQUE_TOKENS", "1")]).await;
-    let (issuer, origin) = (format!("http://{authorization}"), format!("http://{address}"));
+    let issuer = format!("http://{authorization}");
+    let origin = format!("http://{address}");
     let secret = tempfile::NamedTempFile::new().unwrap();
     std::fs::write(secret.path(), "introspects\n").unwrap();
     let node = NodeOptions::default()

@@ -76,7 +76,8 @@ async fn real_documents_of_both_versions_and_forms_become_tools() {
     let Some(documents) = parts::openapi_documents() else {
         return;
     };
-    let (node, service) = (Node::start().await, Service::start().await);
+    let node = Node::start().await;
+    let service = Service::start().await;
     for (name, file, tools) in [
         ("petstore-json", "3.0/json/petstore.json", 20),
         ("petstore-yaml", "3.0/yaml/petstore.yaml", 20),
@@ -214,7 +215,8 @@ async fn a_document_behind_a_login_asks_for_a_header() {
 
 #[tokio::test]
 async fn a_wrong_argument_is_the_callers_mistake() {
-    let (node, service) = (Node::start().await, Service::start().await);
+    let node = Node::start().await;
+    let service = Service::start().await;
     let parameter =
         json!({ "name": "petId", "in": "path", "required": true, "schema": { "type": "integer" } });
     let document = json!({
@@ -265,7 +267,8 @@ async fn a_wrong_argument_is_the_callers_mistake() {
 
 #[tokio::test]
 async fn parts_of_a_document_that_are_left_out_are_named() {
-    let (node, service) = (Node::start().await, Service::start().await);
+    let node = Node::start().await;
+    let service = Service::start().await;
     let folder = tempfile::tempdir().unwrap();
     let write = |name: &str, text: &str| std::fs::write(folder.path().join(name), text).unwrap();
     write(

@@ -87,7 +87,8 @@ async fn a_broken_stream_of_a_call_is_resumed_without_loss_or_repetition() {
 #[tokio::test]
 async fn a_silent_call_can_be_resumed_and_streams_are_not_mixed() {
     // The calls are held: a call that ends before the node has opened its stream is answered with JSON.
-    let (stage, node) = (Stage::start(&["call 1", "call 2"]).await, Node::start().await);
+    let stage = Stage::start(&["call 1", "call 2"]).await;
+    let node = Node::start().await;
     let shop = json!({ "name": "shop", "url": stage.tools_url });
     node.api.post("/api/v1/servers", &shop).await.ok();
     node.wait_online("shop").await;

@@ -36,10 +36,8 @@ async fn user(node: &Node, name: &str) -> String {
 
 /// The status of a call to the tool `note`.
 async fn note(node: &Node, key: &str, server: &str, text: Value) -> u16 {
-    let (path, body) = (
-        format!("/api/v1/servers/{server}/tools/note/call"),
-        json!({ "arguments": { "text": text } }),
-    );
+    let path = format!("/api/v1/servers/{server}/tools/note/call");
+    let body = json!({ "arguments": { "text": text } });
     node.api.with_key(Some(key)).post(&path, &body).await.status
 }
 
@@ -103,7 +101,8 @@ async fn uses_desk(node: &Node, key: &str) -> [bool; 4] {
 #[tokio::test]
 async fn rules_and_keys_can_name_a_virtual_server() {
     let node = with_desk().await;
-    let (ada, bob) = (user(&node, "ada").await, user(&node, "bob").await);
+    let ada = user(&node, "ada").await;
+    let bob = user(&node, "bob").await;
     assert_eq!(uses_desk(&node, &bob).await, [true; 4]);
     let denied = run(&node, "access deny user:bob desk --tool identity").await;
     assert_eq!(uses_desk(&node, &bob).await, [false; 4]);
@@ -311,7 +310,8 @@ async fn the_audit_log_has_the_condition_and_approvers_of_a_rule() {
 #[tokio::test]
 async fn new_servers_can_be_closed_by_default_on_all_nodes() {
     let cluster = Cluster::start(2).await;
-    let (first, second) = (&cluster.nodes[0], &cluster.nodes[1]);
+    let first = &cluster.nodes[0];
+    let second = &cluster.nodes[1];
     let journal = add_journal(first, "old").await;
     let ada = user(first, "ada").await;
     run(first, "access default closed").await;

@@ -123,7 +123,8 @@ async fn a_server_per_session_uses_its_clients_folders_and_ends_with_the_session
         let works = async || (may_read(client).await == [name]).then_some(());
         eventually(&format!("the server works in {name}"), PATIENCE, works).await;
     };
-    let (ann, bob) = (working_in("ann").await, working_in("bob").await);
+    let ann = working_in("ann").await;
+    let bob = working_in("bob").await;
     works_in(&ann, "ann").await;
     works_in(&bob, "bob").await;
     mcp::work_in(&ann, folder_named("cellar")).await;

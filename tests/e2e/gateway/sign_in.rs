@@ -28,8 +28,10 @@ pub(super) struct Company {
 
 impl Company {
     pub async fn start(options: NodeOptions) -> Option<Self> {
-        let (authorization, address) = (free_address(), free_address());
-        let (issuer, origin) = (format!("http://{authorization}"), format!("http://{address}"));
+        let authorization = free_address();
+        let address = free_address();
+        let issuer = format!("http://{authorization}");
+        let origin = format!("http://{address}");
         let mut line = parts::authorization(authorization.port())?;
         line.push(format!("{origin}/api/v1/login/account/callback"));
         let _server = ServerProcess::start(&line, &[]).await;
@@ -41,7 +43,8 @@ impl Company {
             .environment("TROUPE_OAUTH_CLIENT_ID", "troupe")
             .environment("TROUPE_OAUTH_USERS", "Staff")
             .environment("TROUPE_OAUTH_ADMINS", "Admins");
-        let (node, provider) = (options.start().await, Api::new(issuer, None));
+        let node = options.start().await;
+        let provider = Api::new(issuer, None);
         Some(Self {
             node,
             provider,

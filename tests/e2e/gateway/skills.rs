@@ -35,7 +35,8 @@ fn has_skills(client: &Client) -> bool {
 
 /// Loads each listed skill as a host does. Returns the addresses of the skills.
 async fn load_all(client: &Client) -> Vec<String> {
-    let (listed, mut uris) = (ask(client, "skills/list", json!({})).await.unwrap(), Vec::new());
+    let listed = ask(client, "skills/list", json!({})).await.unwrap();
+    let mut uris = Vec::new();
     for skill in listed["skills"].as_array().unwrap() {
         let got = ask(client, "skills/get", json!({ "uri": skill["uri"] }))
             .await

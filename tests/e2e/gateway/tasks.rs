@@ -203,7 +203,8 @@ async fn tasks_of_several_servers_reach_their_server_and_only_their_owner() {
 #[tokio::test]
 async fn a_task_belongs_to_its_owner_on_all_nodes_and_follows_the_rules_for_its_tool() {
     let cluster = Cluster::start(2).await;
-    let (first, second) = (&cluster.nodes[0], &cluster.nodes[1]);
+    let first = &cluster.nodes[0];
+    let second = &cluster.nodes[1];
     let _fixture = Fixture::start_at(first, "jobs", FIXTURE, "modern").await;
     second.wait_online("jobs").await;
     let mut keys = Vec::new();
@@ -233,7 +234,8 @@ async fn a_task_belongs_to_its_owner_on_all_nodes_and_follows_the_rules_for_its_
 
 #[tokio::test]
 async fn a_long_call_is_in_the_task_list_of_its_caller_only() {
-    let (node, shop) = (Node::start().await, HttpUpstream::start().await);
+    let node = Node::start().await;
+    let shop = HttpUpstream::start().await;
     node.cli(&["server", "add", "shop", "--url", &shop.url, "--answer-within=10m"])
         .await
         .ok();

@@ -83,7 +83,8 @@ impl Bystander {
         node.add_server("good", &[MISBEHAVING.to_owned(), "stdio".to_owned()])
             .await;
         let is_over = Arc::new(AtomicBool::new(false));
-        let (api, over) = (node.api.clone(), Arc::clone(&is_over));
+        let api = node.api.clone();
+        let over = Arc::clone(&is_over);
         let calling = tokio::spawn(async move {
             let mut answered = 0;
             while !over.load(Ordering::Relaxed) || answered == 0 {
@@ -191,7 +192,8 @@ async fn mcp_refusal(node: &Node, tool: &str, status: u16) -> (u64, String) {
 /// Callers that continue after errors, as long as these have one of the expected codes.
 fn load(node: &Node, over: &Arc<AtomicBool>) -> Vec<JoinHandle<u64>> {
     let caller = |_| {
-        let (api, over) = (node.api.clone(), Arc::clone(over));
+        let api = node.api.clone();
+        let over = Arc::clone(over);
         tokio::spawn(async move {
             let mut answered = 0;
             while !over.load(Ordering::Relaxed) {
@@ -381,7 +383,8 @@ async fn progress_restarts_the_timeout_at_each_entrance() {
     add_stdio(&node).await;
     let limit = json!({ "tool_timeouts_ms": { "work": 5_000 } });
     node.api.patch("/api/v1/servers/bad", &limit).await.ok();
-    let (api, work) = (&node.api, json!({ "steps": 12, "step_ms": 500 }));
+    let api = &node.api;
+    let work = json!({ "steps": 12, "step_ms": 500 });
     let session = wire::Session::open(api, "/mcp").await.expect("a session");
     let (rest, aggregate, own, in_session, endless) = tokio::join!(
         call(api, "bad", "work", work.clone()),
@@ -410,7 +413,8 @@ async fn calls_beyond_a_servers_limit_are_rejected() {
     node.api.patch("/api/v1/servers/bad", &limit).await.ok();
     let over = Arc::new(AtomicBool::new(false));
     let hangs = |_| {
-        let (api, over) = (node.api.clone(), Arc::clone(&over));
+        let api = node.api.clone();
+        let over = Arc::clone(&over);
         tokio::spawn(async move {
             loop {
                 let answer = call(&api, "bad", "hang", json!({})).await;

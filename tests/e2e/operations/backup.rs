@@ -81,9 +81,11 @@ async fn key_names(api: &Api) -> Vec<String> {
 async fn a_backup_restores_documents_and_secrets_into_another_cluster() {
     let _alone = ALONE.lock().await;
     let folder = tempfile::tempdir().expect("a temporary folder");
-    let (used, backup) = (folder.path().join("used"), folder.path().join("cluster.backup"));
+    let used = folder.path().join("used");
+    let backup = folder.path().join("cluster.backup");
     let second = folder.path().join("second.backup");
-    let (backup, second) = (utf8(&backup), utf8(&second));
+    let backup = utf8(&backup);
+    let second = utf8(&second);
     let mut old = Node::start().await;
     plant(&old, &used).await;
     let document = add_document(&old.api).await;
@@ -179,7 +181,8 @@ async fn a_backup_restores_documents_and_secrets_into_another_cluster() {
 async fn a_document_without_its_file_fails_with_a_reason() {
     let folder = tempfile::tempdir().expect("a temporary folder");
     let backup = folder.path().join("small.backup");
-    let (backup, passphrase) = (backup.to_str().expect("UTF-8"), folder.path().join("passphrase"));
+    let backup = backup.to_str().expect("UTF-8");
+    let passphrase = folder.path().join("passphrase");
     private_file(&passphrase, "correct horse battery");
     let passphrase = ["--passphrase-file", passphrase.to_str().expect("UTF-8")];
     let old = Node::start().await;

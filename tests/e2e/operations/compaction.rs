@@ -35,10 +35,8 @@ fn assert_is_erased(node: &Node) {
 /// Deletes a chat that all three nodes have, while one of them is away. Returns that node, and the path of a chat that stays.
 async fn delete_while_one_is_away(cluster: &mut Cluster) -> (usize, String) {
     cluster.wait_voters(3).await;
-    let (deleted, kept) = (
-        chat(&cluster.nodes[0], DELETED).await,
-        chat(&cluster.nodes[0], KEPT).await,
-    );
+    let deleted = chat(&cluster.nodes[0], DELETED).await;
+    let kept = chat(&cluster.nodes[0], KEPT).await;
     for node in &cluster.nodes {
         eventually("the word is on the disk", SETTLED_WITHIN, async || {
             files_containing(&node.data(), DELETED).pop()
@@ -127,7 +125,8 @@ async fn the_command_removes_a_file_without_a_record() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_single_node_starts_again_from_an_empty_log() {
     let mut node = Node::start().await;
-    let (deleted, kept) = (chat(&node, DELETED).await, chat(&node, KEPT).await);
+    let deleted = chat(&node, DELETED).await;
+    let kept = chat(&node, KEPT).await;
     node.api.delete(&deleted).await.ok();
     assert!(!files_containing(&node.data(), DELETED).is_empty());
     node.cli(&["node", "compact"]).await.ok();

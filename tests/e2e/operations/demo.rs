@@ -216,10 +216,8 @@ async fn the_demo_does_what_its_instructions_say() {
     })
     .await;
 
-    let (pid, victim) = (
-        demo.id().unwrap(),
-        word_after(&printed, "kill -9").parse().unwrap(),
-    );
+    let pid = demo.id().unwrap();
+    let victim = word_after(&printed, "kill -9").parse().unwrap();
     let lost = processes_with(victim, "demo-server");
     signal(victim, Signal::KILL).unwrap();
     eventually(
@@ -267,7 +265,8 @@ async fn healthy_traffic_raises_no_warning() {
     let members = cluster["members"].as_array().unwrap();
     let apis = Vec::from_iter(members.iter().map(|member| api_of(member, &key)));
 
-    let (started, mut looks) = (Instant::now(), tokio::time::interval(Duration::from_secs(1)));
+    let started = Instant::now();
+    let mut looks = tokio::time::interval(Duration::from_secs(1));
     while started.elapsed().as_secs() < seconds {
         looks.tick().await;
         for api in &apis {

@@ -24,10 +24,8 @@ async fn assert_decrypts(node: &Node) {
     })
     .await;
     for name in ["old", "new"] {
-        let (path, same) = (
-            format!("/api/v1/secrets/{name}"),
-            json!({ "value": format!("{name}-value") }),
-        );
+        let path = format!("/api/v1/secrets/{name}");
+        let same = json!({ "value": format!("{name}-value") });
         let answer = node.api.put(&path, &same).await.ok();
         assert_eq!(answer["used_by"], json!(["server/keeper"]), "{answer:#}");
         assert!(answer["restarted"].is_null(), "{answer:#}");
@@ -149,7 +147,10 @@ async fn backups_from_before_and_after_a_rotation_restore_and_do_not_undo_it() {
     std::fs::write(&passphrase, "correct horse battery").expect("a file");
     let private = std::os::unix::fs::PermissionsExt::from_mode(0o600);
     std::fs::set_permissions(&passphrase, private).expect("a private file");
-    let (before, after, again, passphrase) = (utf8(&before), utf8(&after), utf8(&again), utf8(&passphrase));
+    let before = utf8(&before);
+    let after = utf8(&after);
+    let again = utf8(&again);
+    let passphrase = utf8(&passphrase);
     let mut node = Node::start().await;
     set(&node, "old", "old-value").await;
     set(&node, "new", "new-value").await;

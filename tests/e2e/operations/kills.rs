@@ -39,7 +39,10 @@ async fn tokyo(api: &Api) -> Answer {
 /// Its server says that these calls may be repeated, so one that takes the call again answers it. The others fail.
 #[tokio::test]
 async fn calls_in_flight_fail_or_are_made_again_when_their_server_is_killed() {
-    let (Some(everything), Some(time)) = (parts::everything(), parts::time()) else {
+    let Some(everything) = parts::everything() else {
+        return;
+    };
+    let Some(time) = parts::time() else {
         return;
     };
     let node = Node::start().await;

@@ -90,7 +90,8 @@ async fn secrets_debug_lines_and_error_messages_are_left_out() {
 #[tokio::test]
 async fn follow_prints_each_line_of_another_node_once() {
     let cluster = Cluster::start(2).await;
-    let (asked, other) = (&cluster.nodes[0], &cluster.nodes[1]);
+    let asked = &cluster.nodes[0];
+    let other = &cluster.nodes[1];
     let name = other.api.get("/api/v1/me").await.ok()["node_name"].clone();
     fail_to_speak(other).await;
     let mut follow = clean_command(binary::path());

@@ -64,7 +64,8 @@ async fn a_login_link_opens_the_ui() {
         let Some(proxied) = Proxied::start(kind).await else {
             return;
         };
-        let (api, page_url) = (proxied.api.with_key(None), proxied.page());
+        let api = proxied.api.with_key(None);
+        let page_url = proxied.page();
         let link = format!("{page_url}#/login?code=");
         let printed = async || Some(proxied.node.log()).filter(|log| log.contains("\ndata in "));
         let log = eventually("the greeting of the node", Duration::from_secs(60), printed).await;

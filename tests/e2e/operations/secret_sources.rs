@@ -92,7 +92,8 @@ async fn a_rejected_secret_id_does_not_lock_the_role() {
     let folder = tempfile::tempdir().unwrap();
     let file = |name: &str| folder.path().join(name);
     fs::write(file("secret-id"), "destroyed").unwrap();
-    let (url, ca_file) = (&server.url, server.ca_file().display().to_string());
+    let url = &server.url;
+    let ca_file = server.ca_file().display().to_string();
     let settings = format!(
         r#"
 [secrets.corp]
@@ -141,7 +142,8 @@ async fn a_server_gets_secrets_of_all_sources_and_their_changes() {
     fs::create_dir(file("mounted")).unwrap();
     fs::write(file("mounted/github"), "mounted-alpha\n").unwrap();
     fs::write(file("secret-id"), secret_id).unwrap();
-    let (url, ca_file) = (&server.url, server.ca_file().display().to_string());
+    let url = &server.url;
+    let ca_file = server.ca_file().display().to_string();
     let settings = format!(
         r#"
 [secrets.corp]
@@ -262,7 +264,8 @@ async fn a_service_account_of_kubernetes_logs_in() {
     let folder = tempfile::tempdir().unwrap();
     let file = |name: &str| folder.path().join(name);
     fs::write(file("token"), SERVICE_ACCOUNT_TOKEN).unwrap();
-    let (url, ca_file) = (&server.url, server.ca_file().display().to_string());
+    let url = &server.url;
+    let ca_file = server.ca_file().display().to_string();
     let settings = format!(
         r#"
 [secrets.corp]

@@ -83,7 +83,8 @@ async fn a_process_with_the_id_of_a_node_gets_no_signal() {
         .kill_on_drop(true)
         .spawn()
         .unwrap();
-    let (pid, lock) = (unrelated.id().unwrap(), folder.path().join("lock"));
+    let pid = unrelated.id().unwrap();
+    let lock = folder.path().join("lock");
     fs::write(&lock, pid.to_string()).unwrap();
     fs::write(
         folder.path().join("node.json"),

@@ -35,7 +35,8 @@ async fn call(node: &Node, traceparent: &str) {
 
 #[tokio::test]
 async fn a_clients_trace_continues_here_and_at_the_server() {
-    let (collector, server) = (CollectorStandIn::start().await, HttpUpstream::start().await);
+    let collector = CollectorStandIn::start().await;
+    let server = HttpUpstream::start().await;
     let headers = tempfile::NamedTempFile::new().unwrap();
     std::fs::write(headers.path(), "authorization=Bearer%20abc\n").unwrap();
     let node = NodeOptions::default()
@@ -57,7 +58,8 @@ async fn a_clients_trace_continues_here_and_at_the_server() {
     })
     .await;
     let named = |name: &str| spans.iter().find(|span| span.name == name).unwrap();
-    let (received, sent) = (named("tools/call"), named("tools/call echo"));
+    let received = named("tools/call");
+    let sent = named("tools/call echo");
     assert_eq!(received.parent, STEP);
     assert_eq!(sent.parent, received.id);
     let traceparent = Some(format!("00-{TRACE}-{}-01", sent.id));

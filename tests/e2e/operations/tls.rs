@@ -25,7 +25,8 @@ const SOON: Duration = Duration::from_secs(90);
 
 /// Writes a self-signed certificate for this host into `cert.pem` of the folder, and its key.
 fn write_certificate(folder: &Path, host: &str) -> (PathBuf, PathBuf) {
-    let (certificate, key) = (folder.join("cert.pem"), folder.join("key.pem"));
+    let certificate = folder.join("cert.pem");
+    let key = folder.join("key.pem");
     let pair = KeyPair::generate().unwrap();
     let signed = CertificateParams::new(vec![host.to_owned()])
         .unwrap()

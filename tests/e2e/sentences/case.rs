@@ -50,7 +50,8 @@ impl Case {
     /// What is wrong, with the messages and the answer.
     pub async fn check(&self, stage: &Stage) -> Option<String> {
         let attachments: Vec<_> = self.attach.iter().map(|name| &stage.documents[name]).collect();
-        let (mut body, mut turn) = (json!({ "attachments": attachments }), Value::Null);
+        let mut body = json!({ "attachments": attachments });
+        let mut turn = Value::Null;
         for text in &self.say {
             body["text"] = json!(text.replace("{folder}", &stage.folder.to_string_lossy()));
             turn = stage.node.api.post("/api/v1/ask", &body).await.ok();

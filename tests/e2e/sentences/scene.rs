@@ -87,7 +87,8 @@ impl Scene {
             options = options.models(parts::models()?);
         }
         let node = options.start().await;
-        let (folder, database) = (node.scratch().join("home"), node.scratch().join("data.db"));
+        let folder = node.scratch().join("home");
+        let database = node.scratch().join("data.db");
         std::fs::create_dir_all(&folder).unwrap();
         for (path, text) in &self.files {
             std::fs::create_dir_all(folder.join(path).parent().unwrap()).unwrap();

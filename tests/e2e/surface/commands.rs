@@ -56,7 +56,8 @@ pub async fn add_hidden(now: &mut Section, released: &Section) {
     for (entry, kind) in released {
         let flag = entry.split_once(SEPARATOR);
         let flag = flag.filter(|(command, flag)| flag.starts_with("--") && now.contains_key(*command));
-        if let Some((command, flag)) = flag.filter(|_| !now.contains_key(entry))
+        if let Some((command, flag)) = flag
+            && !now.contains_key(entry)
             && is_known(command, flag).await
         {
             now.insert(entry.clone(), kind.clone());
@@ -146,7 +147,8 @@ fn variables(text: &str) -> impl Iterator<Item = (String, String)> {
 /// How commands end that must end like this.
 pub async fn exit_codes(node: &Node) -> Section {
     let empty = tempfile::tempdir().expect("a folder");
-    let (url, data) = (node.url(""), node.data());
+    let url = node.url("");
+    let data = node.data();
     let ends: [(&str, &Path, &[&str]); 5] = [
         ("done", &data, &["status"]),
         ("refused", &data, &["server", "show", "missing"]),

@@ -77,7 +77,8 @@ pub fn differences(before: &Surface, now: &Surface) -> Vec<String> {
         });
         entries.collect()
     };
-    let (before, now) = (lines(before), lines(now));
+    let before = lines(before);
+    let now = lines(now);
     let gone = before.difference(&now).map(|line| format!("- {line}"));
     gone.chain(now.difference(&before).map(|line| format!("+ {line}")))
         .collect()

@@ -178,7 +178,8 @@ fn quoted(line: &str) -> String {
 
 fn source_files(folder: &Path, found: &mut Vec<PathBuf>) {
     for entry in std::fs::read_dir(folder).unwrap().flatten() {
-        let (path, name) = (entry.path(), entry.file_name().into_string().unwrap());
+        let path = entry.path();
+        let name = entry.file_name().into_string().unwrap();
         let is_other = name.contains("tests") || name.contains(".test.") || name == "wire";
         match () {
             () if is_other => {}

@@ -46,7 +46,8 @@ fn known_metrics() -> BTreeSet<String> {
 
 #[test]
 fn the_table_lists_exactly_the_metrics() {
-    let (known, listed) = (known_metrics(), metrics_in(&read("docs/reference/metrics.md")));
+    let known = known_metrics();
+    let listed = metrics_in(&read("docs/reference/metrics.md"));
     assert!(known.len() > 40, "{known:?}: the test would hold nothing");
     assert_eq!(known, listed);
 }

@@ -23,7 +23,8 @@ pub async fn try_call(api: &Api, server: &str, tool: &str, arguments: &Value) ->
         .json(&json!({ "arguments": arguments }));
     let answer = request.send().await;
     let answer = answer.map_err(|error| format!("no answer: {error:?}"))?;
-    let (status, text) = (answer.status(), answer.text().await);
+    let status = answer.status();
+    let text = answer.text().await;
     let text = text.map_err(|error| format!("half an answer: {error:?}"))?;
     if !status.is_success() {
         return Err(format!("{status}: {text}"));
@@ -177,7 +178,8 @@ impl Cluster {
             let name = server["name"].as_str().unwrap_or_default();
             let detail = api.try_get(&format!("/api/v1/servers/{name}")).await;
             let detail = detail.unwrap_or_default();
-            let (status, error) = (&detail["status"], &detail["last_error"]);
+            let status = &detail["status"];
+            let error = &detail["last_error"];
             eprintln!("{name}: {status}, last error {error}, {}", detail["placement"]);
         }
         eprintln!("--- events ---");

@@ -173,7 +173,8 @@ fn a_view_that_goes_back_is_found_and_other_views_do_not_matter() {
 #[test]
 fn lost_and_invented_entries_are_named() {
     let set = |names: &[&str]| -> BTreeSet<String> { names.iter().map(|name| (*name).to_owned()).collect() };
-    let (attempted, acknowledged) = (set(&["a", "b", "c"]), set(&["a", "b"]));
+    let attempted = set(&["a", "b", "c"]);
+    let acknowledged = set(&["a", "b"]);
     assert_eq!(
         order::nothing_lost(&attempted, &acknowledged, &set(&["a", "b", "c"])),
         Ok(())
@@ -210,7 +211,8 @@ fn truly(questions: &[(Question, u64, u64, Fate)]) -> (Vec<Op>, Option<u64>) {
             other => other,
         };
         let moment_us = 1_000 + number * 10;
-        let (from, to) = (moment_us - early, moment_us + late);
+        let from = moment_us - early;
+        let to = moment_us + late;
         let answer = answer_of(state, question);
         if fate != Fate::Lost {
             state = Entry::step(&state, &question, None).expect("any question may be asked");

@@ -55,9 +55,11 @@ async fn call_with_one_retry(apis: Vec<Api>, path: String, client: usize, pace: 
 pub fn placed(apis: &[Api], server: &str, clients: usize, pause: Duration) -> Load<Vec<Attempt>> {
     static LOADS: AtomicUsize = AtomicUsize::new(0);
     let load = LOADS.fetch_add(1, Ordering::Relaxed);
-    let (apis, path) = (apis.to_vec(), format!("/api/v1/servers/{server}/tools/note/call"));
+    let apis = apis.to_vec();
+    let path = format!("/api/v1/servers/{server}/tools/note/call");
     Load::start(clients, pause, move |client, pace| {
-        let (apis, path) = (apis.clone(), path.clone());
+        let apis = apis.clone();
+        let path = path.clone();
         async move {
             let mut attempts = Vec::new();
             for number in client.. {
@@ -95,7 +97,8 @@ async fn post(api: &Api, path: &str, body: &serde_json::Value) -> Result<(), Str
 pub fn sessions(apis: &[Api], server: &str, clients: usize) -> Load<Vec<Attempt>> {
     let path = format!("/mcp/servers/{server}");
     Load::start(clients, PAUSE, |client, pace| {
-        let (apis, path) = (apis.to_vec(), path.clone());
+        let apis = apis.to_vec();
+        let path = path.clone();
         async move {
             let mut first_node = client;
             // A node may be killed before the session is open.

@@ -168,7 +168,9 @@ impl Account {
         let slow = self.attempts.iter().filter(|attempt| attempt.length() >= limit);
         slow.map(|attempt| {
             let at = attempt.ended.saturating_duration_since(since);
-            let (node, length, outcome) = (attempt.node, attempt.length(), &attempt.outcome);
+            let node = attempt.node;
+            let length = attempt.length();
+            let outcome = &attempt.outcome;
             format!("{length:.2?} until {at:.1?} at node-{node}: {outcome:?}")
         })
         .collect()

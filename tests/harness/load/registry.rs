@@ -67,9 +67,11 @@ impl RegistryLoad {
         }
         let watched = json!({ "name": WATCHED, "command": "true", "enabled": false, "labels": ["v0"] });
         apis[0].post("/api/v1/servers", &watched).await.ok();
-        let (apis, shared) = (apis.to_vec(), record.clone());
+        let apis = apis.to_vec();
+        let shared = record.clone();
         let clients = Load::start(4 + apis.len(), PAUSE, move |client, pace| {
-            let (apis, record) = (apis.clone(), shared.clone());
+            let apis = apis.clone();
+            let record = shared.clone();
             async move {
                 match client {
                     0 | 1 => record.contend(&apis, client, pace).await,
@@ -123,7 +125,8 @@ impl RegistryRecord {
 
 /// The names that begin so, as a node lists them.
 async fn listed(api: &Api, beginnings: &[&str]) -> BTreeSet<String> {
-    let (mut names, mut cursor) = (BTreeSet::new(), String::new());
+    let mut names = BTreeSet::new();
+    let mut cursor = String::new();
     loop {
         let page = api.get(&format!("/api/v1/servers?limit=100{cursor}")).await.ok();
         let items = page["items"].as_array().expect("a list");
@@ -164,7 +167,8 @@ impl Record {
             if pace.beat().await.is_none() {
                 break;
             }
-            let (name, node) = (format!("{KEPT}{number}"), number % apis.len());
+            let name = format!("{KEPT}{number}");
+            let node = number % apis.len();
             self.attempted
                 .lock()
                 .expect("no client panics")

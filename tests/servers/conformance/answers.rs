@@ -69,7 +69,8 @@ pub fn of_prompt(prompt: &str, arguments: &JsonObject) -> Option<GetPromptResult
     let messages = match prompt {
         "test_simple_prompt" => vec![text("This is a simple prompt for testing.")],
         "test_prompt_with_arguments" => {
-            let (first, second) = (string(arguments, "arg1"), string(arguments, "arg2"));
+            let first = string(arguments, "arg1");
+            let second = string(arguments, "arg2");
             vec![text(&format!(
                 "Prompt with arguments: arg1='{first}', arg2='{second}'"
             ))]

@@ -46,9 +46,10 @@ pub async fn ask(
 
 /// Logs a line, if the client wants lines: a modern one says so with each request.
 pub async fn log(context: &RequestContext<RoleServer>, line: &str) {
-    let wanted = match is_modern(context) {
-        true => context.meta.log_level(),
-        false => Some(LoggingLevel::Info),
+    let wanted = if is_modern(context) {
+        context.meta.log_level()
+    } else {
+        Some(LoggingLevel::Info)
     };
     if let Some(level) = wanted {
         let message = LoggingMessageNotificationParam::new(level, json!(line)).with_logger("fixture");
@@ -62,7 +63,8 @@ pub async fn work(context: &RequestContext<RoleServer>, steps: u64) {
     for step in 1..=steps {
         tokio::time::sleep(STEP).await;
         if let Some(token) = &token {
-            let (done, total) = (step as f64, steps as f64);
+            let done = step as f64;
+            let total = steps as f64;
             let progress = ProgressNotificationParam::new(token.clone(), done).with_total(total);
             let _ = context.peer.notify_progress(progress).await;
         }

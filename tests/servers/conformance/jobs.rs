@@ -109,7 +109,8 @@ async fn two_inputs(context: TaskContext) -> Result<CallToolResult, TaskExit> {
         context.request_input("first", form("The first value?")),
         context.request_input("second", form("The second value?")),
     )?;
-    let (first, second) = (rounds::field(&first, "value"), rounds::field(&second, "value"));
+    let first = rounds::field(&first, "value");
+    let second = rounds::field(&second, "value");
     Ok(said(&format!("{first} and {second}")))
 }
 

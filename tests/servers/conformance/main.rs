@@ -51,7 +51,10 @@ pub enum Eras {
 
 #[tokio::main]
 async fn main() -> Result<()> {
-    let (mut eras, mut is_stdio, mut is_sse, mut is_raw) = (Eras::Both, false, false, false);
+    let mut eras = Eras::Both;
+    let mut is_stdio = false;
+    let mut is_sse = false;
+    let mut is_raw = false;
     for argument in std::env::args().skip(1) {
         match argument.as_str() {
             "both" => eras = Eras::Both,

@@ -304,7 +304,9 @@ impl ServerHandler for Fixture {
             return result;
         }
         let logged = (tool == "test_elicitation_with_logging").then(|| text_of(&arguments, "message"));
-        if let Some(question) = logged.filter(|_| input.is_empty()) {
+        if let Some(question) = logged
+            && input.is_empty()
+        {
             log(&context, &format!("{question}: asking")).await;
         }
         let given = (Some(input), request.request_state);

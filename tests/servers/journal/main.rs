@@ -59,7 +59,8 @@ fn main() {
         if message["id"].is_null() || message["method"].is_null() {
             continue; // a notice
         }
-        let (journal, output) = (journal.clone(), Arc::clone(&output));
+        let journal = journal.clone();
+        let output = Arc::clone(&output);
         if message["params"]["name"] == "wait" {
             std::thread::spawn(move || answer(&message, &journal, &output));
         } else {

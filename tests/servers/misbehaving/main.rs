@@ -103,7 +103,8 @@ fn serve_http(port: u16) {
 
 /// The next request: whether it is a POST, and its body. Nothing when the connection ended.
 fn request(stream: &mut BufReader<TcpStream>) -> Option<(bool, Vec<u8>)> {
-    let (mut first, mut length) = (String::new(), 0);
+    let mut first = String::new();
+    let mut length = 0;
     loop {
         let mut line = String::new();
         if stream.read_line(&mut line).ok()? == 0 {

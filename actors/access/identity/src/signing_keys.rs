@@ -12,6 +12,12 @@ pub fn of(set: JwkSet) -> Vec<Jwk> {
 pub fn find<'a>(keys: &'a [Jwk], kid: Option<&str>) -> Option<&'a Jwk> {
     match kid {
         Some(kid) => keys.iter().find(|key| key.common.key_id.as_deref() == Some(kid)),
-        None => keys.first().filter(|_| keys.len() == 1),
+        None => {
+            if keys.len() == 1 {
+                keys.first()
+            } else {
+                None
+            }
+        }
     }
 }

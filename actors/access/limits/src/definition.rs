@@ -61,19 +61,25 @@ pub(super) fn quantity(definition: &LimitDefinition) -> Result<Quantity, LimitEr
         per,
         ..
     } = *definition;
-    let number = |field: &str, number: u64| match (1..=CALLS_MAX).contains(&number) {
-        true => Ok(number),
-        false => Err(LimitError::invalid(
-            field,
-            format!("must be from 1 to {CALLS_MAX}"),
-        )),
+    let number = |field: &str, number: u64| {
+        if (1..=CALLS_MAX).contains(&number) {
+            Ok(number)
+        } else {
+            Err(LimitError::invalid(
+                field,
+                format!("must be from 1 to {CALLS_MAX}"),
+            ))
+        }
     };
-    let budget = |field: &str, cost: f64| match cost > 0.0 && cost <= COST_MAX {
-        true => Ok(cost),
-        false => Err(LimitError::invalid(
-            field,
-            format!("must be above 0 and at most {COST_MAX}"),
-        )),
+    let budget = |field: &str, cost: f64| {
+        if cost > 0.0 && cost <= COST_MAX {
+            Ok(cost)
+        } else {
+            Err(LimitError::invalid(
+                field,
+                format!("must be above 0 and at most {COST_MAX}"),
+            ))
+        }
     };
     let (unit, units_max) = match (calls, calls_at_once, cost, tokens, model_cost) {
         (Some(calls), None, None, None, None) => (Unit::Calls, number("calls", calls)?),

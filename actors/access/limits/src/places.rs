@@ -195,7 +195,8 @@ impl HeldPlaces {
     /// Admits no call, and believes no refusal, until the owner has answered again.
     pub fn suspend(&mut self) {
         self.number = self.identity.next_number();
-        (self.until, self.refused_until) = (0, 0);
+        self.until = 0;
+        self.refused_until = 0;
     }
 
     fn say(&mut self, more: u64) -> Hold {
@@ -267,7 +268,8 @@ mod tests {
     #[test]
     fn calls_at_once_are_counted_over_all_nodes() {
         let mut owner = Places::new(10, 0);
-        let (mut one, mut other) = (node(1), node(2));
+        let mut one = node(1);
+        let mut other = node(2);
         let calls = (0..20).filter(|turn| {
             let node = if turn % 2 == 0 { &mut one } else { &mut other };
             take(node, &mut owner, 1)
@@ -297,7 +299,8 @@ mod tests {
     #[test]
     fn places_of_a_silent_node_are_free_after_a_while() {
         let mut owner = Places::new(1, 0);
-        let (mut silent, mut other) = (node(1), node(2));
+        let mut silent = node(1);
+        let mut other = node(2);
         assert!(take(&mut silent, &mut owner, 0));
         assert!(!take(&mut other, &mut owner, HELD_MS));
         silent.release(1);
@@ -310,7 +313,8 @@ mod tests {
         let later = HELD_MS + HELD_MARGIN_MS + 100;
         for ends_before_it_is_back in [true, false] {
             let mut owner = Places::new(1, 0);
-            let (mut paused, mut other) = (node(1), node(2));
+            let mut paused = node(1);
+            let mut other = node(2);
             assert!(take(&mut paused, &mut owner, 0));
             assert!(take(&mut other, &mut owner, later));
             if !ends_before_it_is_back {

@@ -160,7 +160,8 @@ impl Purse {
         let soon_ms = (self.period_ms / LOAN_PART).clamp(LOAN_MS_MIN, LOAN_MS_MAX);
         let passed_ms = now.saturating_sub(self.asked_at).max(1);
         let expected = self.spent.saturating_mul(soon_ms) / passed_ms;
-        (self.asked_at, self.spent) = (now, 0);
+        self.asked_at = now;
+        self.spent = 0;
         let number = self.identity.next_number();
         self.asked = Some(number);
         Borrow {

@@ -63,7 +63,8 @@ impl Rule {
     fn units(&self, call: &LimitedCall<'_>) -> u64 {
         let definition = &self.limit.definition;
         let fits = |(server, tool): (&str, &str)| {
-            let (of_server, of_tool) = (definition.server.as_ref(), definition.tool.as_ref());
+            let of_server = definition.server.as_ref();
+            let of_tool = definition.tool.as_ref();
             of_server.is_none_or(|pattern| matches(pattern, server))
                 && of_tool.is_none_or(|pattern| names_tool(pattern, server, tool))
         };

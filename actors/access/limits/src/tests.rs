@@ -362,7 +362,8 @@ async fn a_restart_does_not_free_what_was_spent() {
 async fn a_limit_per_second_slides() {
     let bed = Bed::new(2).await;
     bed.set("fast", calls_per(20, LimitPeriod::Second)).await;
-    let (began, mut calls) = (Instant::now(), Vec::new());
+    let began = Instant::now();
+    let mut calls = Vec::new();
     while calls.len() < 60 {
         assert!(began.elapsed() < HANGS_AFTER, "{} of 60 calls", calls.len());
         for number in [0, 1] {

@@ -51,7 +51,8 @@ impl LimitsHandle {
 
     /// The counts for a request to the model of this name. A free model counts for no budget.
     pub fn model_counts(&self, caller: &Caller<'_>, model: &str, is_free: bool) -> ModelCounts {
-        let (user, key) = (user_of(caller), caller.key().map(|key| key.name.as_str()));
+        let user = user_of(caller);
+        let key = caller.key().map(|key| key.name.as_str());
         let is_about = |rule: &&Arc<Rule>| {
             let definition = &rule.limit.definition;
             let mut patterns = definition.model.iter();

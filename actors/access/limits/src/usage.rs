@@ -54,13 +54,13 @@ impl LimitsHandle {
         let mut counts = Vec::new();
         for rule in self.context.rules.load().all() {
             let is_about = |key: &Option<&str>| rule.is_about_caller(&user, *key, &is_member);
-            let keys = match is_about(&None) {
-                true => vec![None],
-                false => keys
-                    .iter()
+            let keys = if is_about(&None) {
+                vec![None]
+            } else {
+                keys.iter()
                     .map(|key| Some(key.as_str()))
                     .filter(is_about)
-                    .collect(),
+                    .collect()
             };
             counts.extend(keys.into_iter().map(|key| CallerCount {
                 rule: Arc::clone(rule),

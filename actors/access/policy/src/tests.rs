@@ -61,10 +61,8 @@ struct Team {
 }
 
 fn team(rules: Vec<AccessRule>) -> Team {
-    let (user, key) = (
-        UserId::from_ulid(Ulid::generate()),
-        KeyId::from_ulid(Ulid::generate()),
-    );
+    let user = UserId::from_ulid(Ulid::generate());
+    let key = KeyId::from_ulid(Ulid::generate());
     let records = PolicyRecords {
         rules,
         users: vec![User {
@@ -127,7 +125,8 @@ fn reason(policy: &Policy, who: &Principal, server: &str, action: &Action<'_>) -
 #[test]
 fn identities_belong_to_users() {
     let Team { mut records, .. } = team(Vec::new());
-    let (user, key) = (records.users[0].id, records.keys[0].id);
+    let user = records.users[0].id;
+    let key = records.keys[0].id;
     let policy = Policy::new(records.clone());
     // The key may have had no user when the identity was stored.
     for identity in [user.identity(), key.to_string()] {
@@ -294,7 +293,8 @@ fn accounts_are_in_the_groups_of_their_claims() {
         };
         Principal::of_account("oauth:bob", Role::User, account)
     };
-    let (bob, eve) = (account(&["Finance EU"]), account(&["finance"]));
+    let bob = account(&["Finance EU"]);
+    let eve = account(&["finance"]);
     assert_eq!(reason(&policy, &bob, "ledger", &tool("sum")), Reason::Allowed);
     assert_eq!(reason(&policy, &eve, "ledger", &tool("sum")), Reason::NotAllowed);
     assert_eq!(policy.caller(&bob).groups().collect::<Vec<_>>(), ["finance"]);

@@ -20,7 +20,8 @@ pub async fn search(services: &BuiltinServices, arguments: SearchChats, principa
     let Some(conversations) = (services.conversations)() else {
         return stopping();
     };
-    let (principal, limit) = (principal.clone(), arguments.limit.unwrap_or(TURNS_DEFAULT));
+    let principal = principal.clone();
+    let limit = arguments.limit.unwrap_or(TURNS_DEFAULT);
     let search = move || conversations.search_turns(&arguments.query, limit, &principal);
     match blocking(search).await {
         Ok(Ok(turns)) => structured(Value::String(in_words(&turns)), json!({ "turns": turns })),

@@ -115,7 +115,8 @@ async fn beginnings(
     principal: &Principal,
 ) -> Result<(Vec<FoundPassage>, String, f32), DocumentError> {
     let each = search.limit.unwrap_or(PASSAGES_DEFAULT) / search.documents.len().max(1) as u32;
-    let (mut passages, mut answers) = (Vec::new(), Vec::new());
+    let mut passages = Vec::new();
+    let mut answers = Vec::new();
     for id in &search.documents {
         let found = documents.beginning(*id, each, principal).await?;
         answers.extend(
@@ -143,7 +144,10 @@ async fn figure(
     for id in tables.map(|found| found.passage.document_id) {
         documents.extend((!documents.contains(&id)).then_some(id));
     }
-    let conversations = (services.conversations)().filter(|_| !documents.is_empty())?;
+    let conversations = (services.conversations)()?;
+    if documents.is_empty() {
+        return None;
+    }
     conversations
         .figure(question, &documents, principal, deadline)
         .await
@@ -165,12 +169,13 @@ fn in_words(passages: &[FoundPassage]) -> String {
         text = format!("{}\n\n{CHECK_THE_PAGE}", text.trim_end());
     }
     let has_rows = |text: &str| text.starts_with('|') || Unsure::is_in(text);
-    match passages.iter().any(|found| has_rows(&found.passage.text)) {
-        true => format!(
+    if passages.iter().any(|found| has_rows(&found.passage.text)) {
+        format!(
             "{}\n\nPassages show only some rows of a table. To filter, count or add up all rows, use query_tables.",
             text.trim_end()
-        ),
-        false => text,
+        )
+    } else {
+        text
     }
 }
 

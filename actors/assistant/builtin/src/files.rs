@@ -99,7 +99,8 @@ pub async fn resource(
         let reason = format!("this virtual server does not offer the resource {uri:?} of {server}");
         return refused(Code::NotFound, reason);
     };
-    let (source, params) = (upstreams.source(), to_raw_value(&json!({ "uri": uri })).ok());
+    let source = upstreams.source();
+    let params = to_raw_value(&json!({ "uri": uri })).ok();
     let read = async {
         let request = CallContext::new(
             &source,
@@ -110,7 +111,8 @@ pub async fn resource(
         );
         // A server is not started for callers without access to it.
         upstreams.gate().check_server(&request)?;
-        let (began, on_behalf_of) = (Instant::now(), OnBehalfOf::principal(&principal));
+        let began = Instant::now();
+        let on_behalf_of = OnBehalfOf::principal(&principal);
         let connected = upstreams.get_for_call(&request, &on_behalf_of, began, deadline);
         let upstream = connected.await?;
         let timeout = upstreams.request_timeout(&server, method::RESOURCES_READ, None);
@@ -167,7 +169,8 @@ mod tests {
     #[test]
     fn a_name_is_that_of_a_text_file() {
         let is_refused = |name: &str| {
-            let (name, text) = (name.to_owned(), "text".to_owned());
+            let name = name.to_owned();
+            let text = "text".to_owned();
             create(CreateFile { name, text })["isError"] == true
         };
         for name in ["", "A/B.txt", "two\nlines.txt", "totals.xlsx"] {

@@ -88,9 +88,10 @@ async fn of_long_call(
         }
         RawReply::Error(error) => return Err(refused(Code::UpstreamError, error.get())),
     };
-    match result["isError"] == true {
-        true => Err(result),
-        false => Ok(Some(result)),
+    if result["isError"] == true {
+        Err(result)
+    } else {
+        Ok(Some(result))
     }
 }
 
@@ -119,7 +120,8 @@ pub(super) async fn tables(
         );
         return Err(failure(&DocumentError::from(QueryError::Invalid(reason))));
     }
-    let (mut tables, mut unknown) = (Vec::new(), None);
+    let mut tables = Vec::new();
+    let mut unknown = None;
     for name in names {
         match whole(services, &name, principal, deadline).await {
             Ok(result) => {

@@ -107,7 +107,8 @@ pub(super) async fn run(
             "scripts run only in the chat and at MCP endpoints",
         );
     };
-    let (scripts, deadline) = (&services.scripts, call.deadline);
+    let scripts = &services.scripts;
+    let deadline = call.deadline;
     let wait_max = STARTED_WITHIN.min(deadline.remaining() / 2);
     let Ok(Some(_place)) = timeout(wait_max, scripts.place(principal)).await else {
         let reason = format!(
@@ -158,7 +159,8 @@ impl Run<'_> {
                 let sent = input.write_all(line.as_bytes()).await;
                 sent.map_err(|_| ScriptError::Died)?;
             }
-            let (mut line, mut limited) = (Vec::new(), (&mut output).take(MESSAGE_BYTES_MAX));
+            let mut line = Vec::new();
+            let mut limited = (&mut output).take(MESSAGE_BYTES_MAX);
             let received = limited.read_until(b'\n', &mut line).await;
             if limited.limit() == 0 {
                 return Err(ScriptError::MessageTooLarge);
@@ -192,7 +194,8 @@ impl Run<'_> {
             }
         }
         self.report.end_calls(&outcomes);
-        let (mut outcomes, mut answers) = (outcomes.into_iter(), Vec::new());
+        let mut outcomes = outcomes.into_iter();
+        let mut answers = Vec::new();
         for want in wants {
             let mut answer = match want {
                 Want::Call(_) => outcomes.next().ok_or(ScriptError::Suspended)?.result,
@@ -252,7 +255,8 @@ fn failure_of(result: &Value) -> Option<String> {
 
 /// Waits, unless the call would time out first.
 pub(super) async fn wait(Wait { seconds }: Wait, deadline: Deadline) -> Value {
-    let (time, left) = (Duration::from_secs(seconds), deadline.remaining());
+    let time = Duration::from_secs(seconds);
+    let left = deadline.remaining();
     if time >= left {
         let reason = format!(
             "the time limit of this call ends in {} s; wait less",

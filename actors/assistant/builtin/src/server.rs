@@ -123,7 +123,8 @@ impl Builtin {
         query.limit = Some(LISTED_SERVERS_MAX);
         let router = self.services.router.with_accounts_of(principal).await;
         let failing = (self.services.failing)().await;
-        let (registered, health) = (self.services.registry.view(), (self.services.health)());
+        let registered = self.services.registry.view();
+        let health = (self.services.health)();
         let is_shown = |server: &ServerName| (self.services.is_shown)(principal, server);
         let shows_all = |server: &ServerName| (self.services.shows_all_tools)(principal, server);
         let page = registered.list_shown(&query, &health, &failing, Audience::Others, is_shown, shows_all);
@@ -133,9 +134,10 @@ impl Builtin {
         let tools_count = |server: &ServerSummary| {
             let entry = registered.get(server.name.as_str());
             let is_personal = entry.is_some_and(|entry| entry.operation.accounts == Accounts::Personal);
-            match shows_all(&server.name) && !is_personal {
-                true => server.tools_count,
-                false => permitted.get(server.name.as_str()).copied(),
+            if shows_all(&server.name) && !is_personal {
+                server.tools_count
+            } else {
+                permitted.get(server.name.as_str()).copied()
             }
         };
         let shown = |server: &ServerSummary| {
@@ -203,7 +205,8 @@ impl Builtin {
         call: &LocalCall,
     ) -> Result<Value, BuiltinError> {
         check(tool, &arguments)?;
-        let (documents, deadline) = (&self.services.documents, call.deadline);
+        let documents = &self.services.documents;
+        let deadline = call.deadline;
         // The gate has permitted this tool, also to a restricted key.
         let reader = &Principal {
             calls_document_tool: true,
@@ -295,10 +298,8 @@ fn check(tool: &str, arguments: &Value) -> Result<(), BuiltinError> {
         return Err(BuiltinError::ToolNotFound(tool.to_owned()));
     };
     let empty = Arguments::new();
-    let (input_schema, arguments) = (
-        &description["inputSchema"],
-        arguments.as_object().unwrap_or(&empty),
-    );
+    let input_schema = &description["inputSchema"];
+    let arguments = arguments.as_object().unwrap_or(&empty);
     let mut faults = schema::faults(input_schema, arguments);
     if faults.is_empty() {
         return Ok(());

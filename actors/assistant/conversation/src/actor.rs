@@ -73,7 +73,8 @@ pub(super) struct CurrentTurn {
 impl CurrentTurn {
     /// Moves the turn's time limit. Time in which it only waits does not count.
     pub fn extend(&mut self, by: Duration, ctx: &Context<ConversationActor>) {
-        let (within, turn_id) = (self.deadline.remaining() + by, self.turn_id);
+        let within = self.deadline.remaining() + by;
+        let turn_id = self.turn_id;
         self.deadline = Deadline::within(within);
         self.timer.cancel();
         self.timer = ctx.send_after(within, ConversationMessage::TurnTimedOut { turn_id });
@@ -205,7 +206,7 @@ impl ConversationActor {
     /// After a long call, the turn has its whole time again, as after an approval.
     pub fn renew_limit_after(&mut self, number: u32, ctx: &Context<Self>) {
         let is_long = self.shared.open_long_calls(&self.state).contains(&number);
-        if let Some(current) = self.current.as_mut().filter(|_| is_long) {
+        if is_long && let Some(current) = self.current.as_mut() {
             let within = self.shared.services.settings.turn_within;
             current.extend(within.saturating_sub(current.deadline.remaining()), ctx);
         }
@@ -305,11 +306,8 @@ impl ConversationActor {
         }
         let services = &self.shared.services;
         let unfinished = self.shared.trees.unfinished_of(self.id)?;
-        if let Some(refresh) = services
-            .for_model
-            .refresh
-            .as_ref()
-            .filter(|_| unfinished.is_some())
+        if let Some(refresh) = services.for_model.refresh.as_ref()
+            && unfinished.is_some()
         {
             // After a restart, the node may only now have applied the record of the model that leads the turn.
             refresh().await;
@@ -330,9 +328,15 @@ impl ConversationActor {
             self.shared.trees.end(self.id).await?; // an earlier version stopped between the answer and this
             return Ok(());
         };
-        let (turn_id, correlation_id, said) = (turn.id, turn.correlation_id, turn.answer.clone());
+        let turn_id = turn.id;
+        let correlation_id = turn.correlation_id;
+        let said = turn.answer.clone();
         // The time of long calls does not count.
-        let since = last_step_at.filter(|_| self.shared.has_long_calls(&self.state));
+        let since = if self.shared.has_long_calls(&self.state) {
+            last_step_at
+        } else {
+            None
+        };
         let age_ms = clock::now()
             .unix_ms()
             .saturating_sub(since.unwrap_or(unfinished.since).unix_ms());

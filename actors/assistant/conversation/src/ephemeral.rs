@@ -212,7 +212,9 @@ impl ConversationsHandle {
         principal: &Principal,
         find: impl Fn(&ConversationRecord) -> Option<T>,
     ) -> Option<T> {
-        let (index, owners, now) = (&self.shared.trees.index, Owner::all_of(principal), clock::now());
+        let index = &self.shared.trees.index;
+        let owners = Owner::all_of(principal);
+        let now = clock::now();
         let kinds = [ConversationKind::ByThread, ConversationKind::SingleQuestion];
         kinds.into_iter().find_map(|kind| {
             let own = owners
@@ -378,9 +380,12 @@ impl TurnStream {
         let conversation = self.conversations.get(self.id, &self.principal).await?;
         let is_it = |turn: &Turn| Some(turn.id) == self.turn_id;
         let turn = conversation.history.into_iter().find(is_it);
-        Ok(turn.map(|turn| match turn.status.is_final() {
-            true => ConversationEvent::TurnEnded { turn },
-            false => ConversationEvent::TurnChanged { turn },
+        Ok(turn.map(|turn| {
+            if turn.status.is_final() {
+                ConversationEvent::TurnEnded { turn }
+            } else {
+                ConversationEvent::TurnChanged { turn }
+            }
         }))
     }
 

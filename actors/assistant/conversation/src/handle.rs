@@ -205,7 +205,8 @@ impl ConversationsHandle {
         if kind == Some(ConversationKind::ByThread) {
             return Err(ConversationError::ApprovalNotPending(id));
         }
-        let (correlation_id, principal) = (correlation_id(), AsJson(principal.clone()));
+        let correlation_id = correlation_id();
+        let principal = AsJson(principal.clone());
         let decided = if decision.number.is_some() {
             let decision = AsJson(decision);
             ConversationRequest::Continue {

@@ -192,7 +192,8 @@ impl ConversationsHandle {
                 Streamed::Part(Part::Piece(piece)) => (piece, false),
                 Streamed::End(Ok(rest)) => (rest, true),
                 Streamed::End(Err((Code::PlacedElsewhere, _))) => {
-                    let (address, detail) = (address_of(id), "another node has taken over".to_owned());
+                    let address = address_of(id);
+                    let detail = "another node has taken over".to_owned();
                     return Err(ClusterError::Elsewhere { address, detail });
                 }
                 Streamed::End(Err(error)) => return Ok(Err(error)),

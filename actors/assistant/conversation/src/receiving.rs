@@ -187,26 +187,34 @@ impl ConversationActor {
         let is_pending = decision
             .number
             .is_some_and(|number| self.state.waits_for_approval(turn.turn_id, number));
-        let Some(request) = self.state.open_request().filter(|_| is_pending) else {
+        let pending = if is_pending {
+            self.state.open_request()
+        } else {
+            None
+        };
+        let Some(request) = pending else {
             // The first answer to a repeated request may have been lost.
             reply.send(
-                match self.state.is_decided_by(turn.correlation_id, decision.number) {
-                    true => Ok(turn.turn_id),
-                    false => Err(ConversationError::ApprovalNotPending(self.id)),
+                if self.state.is_decided_by(turn.correlation_id, decision.number) {
+                    Ok(turn.turn_id)
+                } else {
+                    Err(ConversationError::ApprovalNotPending(self.id))
                 },
             );
             return;
         };
-        let (calls, said) = (request.calls.len(), request.said.clone());
+        let calls = request.calls.len();
+        let said = request.said.clone();
         if decision.rejected.iter().any(|place| *place as usize >= calls) {
             reply.send(Err(ConversationError::UnknownRejectedCall { calls }));
             return;
         }
-        let choice = match decision.approved {
-            true => ApprovalChoice::Approve {
+        let choice = if decision.approved {
+            ApprovalChoice::Approve {
                 rejected: &decision.rejected,
-            },
-            false => ApprovalChoice::Reject,
+            }
+        } else {
+            ApprovalChoice::Reject
         };
         self.state
             .lead_by_model(self.shared.services.router.language_models().is_any());

@@ -66,8 +66,10 @@ impl ConversationActor {
             is_resumed,
             ..
         } = *current;
-        let (id, shared) = (self.id, Arc::clone(&self.shared));
-        let (scope, principal) = (current.scope.clone(), current.principal.clone());
+        let id = self.id;
+        let shared = Arc::clone(&self.shared);
+        let scope = current.scope.clone();
+        let principal = current.principal.clone();
         // Only a language model can take the changes of replaced turns into account.
         let turns = self
             .state
@@ -78,7 +80,8 @@ impl ConversationActor {
             .state
             .thinks()
             .then(|| self.thinking(current, Arc::clone(&turns)));
-        let (steps, has_looked) = (self.state.steps_written(), self.state.has_looked());
+        let steps = self.state.steps_written();
+        let has_looked = self.state.has_looked();
         let held_memo = self.held.content.clone();
         let received = shared.received(id, self.state.turns());
         // A responder's reads show no form, but must use the same session of a server as the calls of the turn.
@@ -88,14 +91,16 @@ impl ConversationActor {
             if is_resumed {
                 wait_for_servers(&shared.services.router).await;
             }
-            let (phrasebook, contents) = (&*shared.services.phrasebook, &shared.trees.contents);
+            let phrasebook = &*shared.services.phrasebook;
+            let contents = &shared.trees.contents;
             let mut tools = shared.tools_in(id, &scope, &principal, received, deadline).await;
             tools.forms = forms;
             let mut model = model.map(|thinking| thinking(&tools));
             let message = turns.last().map_or("", |turn| &turn.question);
             let step = match &task {
                 Task::Respond { may_call } => {
-                    let mut recent = turns.iter().rev().take(MEMO_TURNS).filter(|_| model.is_none());
+                    let memo_turns = if model.is_none() { MEMO_TURNS } else { 0 };
+                    let mut recent = turns.iter().rev().take(memo_turns);
                     let memo: Option<Value> = recent.find_map(|turn| {
                         contents.get_or(&Contents::key(id, turn.id, ContentName::Memo), held_memo.as_ref())
                     });
@@ -185,7 +190,8 @@ impl ConversationActor {
             own,
             current.instructions.clone(),
         ];
-        let (conversation, contents) = (self.id, self.shared.trees.contents.clone());
+        let conversation = self.id;
+        let contents = self.shared.trees.contents.clone();
         let limit = self.state.limit_reached();
         let tokens_max = services.settings.context_tokens_max;
         let answer = AnswerStream {
@@ -194,10 +200,8 @@ impl ConversationActor {
             events: self.events.clone(),
         };
         let deadline = Deadline::within(current.deadline.remaining().mul_f64(MODEL_SHARE));
-        let (system, path) = (
-            self.shared.system.clone(),
-            self.shared.supervisor.path().child(self.id),
-        );
+        let system = self.shared.system.clone();
+        let path = self.shared.supervisor.path().child(self.id);
         move |tools| Thinking {
             models,
             services: for_model,

@@ -57,7 +57,9 @@ impl ConversationsHandle {
     ) -> Result<Vec<FoundTurn>, ConversationError> {
         let mut terms = analysis::index_terms(query);
         terms.truncate(TERMS_MAX);
-        let (mut words, mut turns, mut found) = (RepeatedWords::default(), 0, Vec::new());
+        let mut words = RepeatedWords::default();
+        let mut turns = 0;
+        let mut found = Vec::new();
         for summary in self.list(principal)?.into_iter().take(READ_MAX) {
             let mut question = String::new();
             for event in state::standing(self.shared.trees.steps(summary.id)?) {
@@ -114,9 +116,10 @@ impl ConversationsHandle {
         let wanted = text.trim().to_lowercase();
         let mut found = Vec::new();
         for (place, summary) in self.list(principal)?.into_iter().enumerate() {
-            let excerpt = match place < READ_MAX {
-                true => excerpt_of(self.shared.trees.steps(summary.id)?, &wanted),
-                false => None,
+            let excerpt = if place < READ_MAX {
+                excerpt_of(self.shared.trees.steps(summary.id)?, &wanted)
+            } else {
+                None
             };
             if excerpt.is_some() || has_title(&summary, &wanted) {
                 found.push(FoundConversation { summary, excerpt });
@@ -170,7 +173,8 @@ fn around(text: &str, wanted: &str) -> Option<String> {
     let excerpt: String = text.chars().skip(first).take(length).collect();
     let words: Vec<&str> = excerpt.split_whitespace().collect();
     let is_cut = first + length < text.chars().count();
-    let (before, after) = (if first > 0 { "…" } else { "" }, if is_cut { "…" } else { "" });
+    let before = if first > 0 { "…" } else { "" };
+    let after = if is_cut { "…" } else { "" };
     Some(format!("{before}{}{after}", words.join(" ")))
 }
 

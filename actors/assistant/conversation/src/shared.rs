@@ -105,7 +105,8 @@ impl ConversationContext {
 
     /// The tools of a person in this scope.
     pub async fn tools(&self, scope: &Scope, principal: &Principal, deadline: Deadline) -> TurnTools {
-        let (policy, services) = (self.approval_within(scope), self.services.for_tools.clone());
+        let policy = self.approval_within(scope);
+        let services = self.services.for_tools.clone();
         TurnTools::new(self.within(scope), policy, principal.clone(), services, deadline).await
     }
 

@@ -44,9 +44,10 @@ impl ConversationsHandle {
             trees.linearize().await?;
             is_there = trees.turns(id)?.contains(&at.turn_id);
         }
-        match is_there {
-            true => Ok(()),
-            false => Err(ConversationError::NotFound(id)),
+        if is_there {
+            Ok(())
+        } else {
+            Err(ConversationError::NotFound(id))
         }
     }
 
@@ -95,10 +96,7 @@ impl ConversationsHandle {
         };
         let turns = self.shared.trees.turns(id)?;
         let is_empty = !turns.into_iter().any(|turn| record.lists(turn));
-        match is_empty {
-            true => self.remove(id).await,
-            false => Ok(()),
-        }
+        if is_empty { self.remove(id).await } else { Ok(()) }
     }
 
     /// Begins a turn after this one.

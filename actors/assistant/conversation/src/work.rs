@@ -77,7 +77,8 @@ impl ConversationActor {
         let Some(current) = self.current.as_mut() else {
             return;
         };
-        let (turn_id, principal) = (current.turn_id, current.principal.clone());
+        let turn_id = current.turn_id;
+        let principal = current.principal.clone();
         let eyes = Arc::clone(&self.shared.services.eyes);
         let deadline = current.deadline.earlier(Deadline::within(LOOK_WITHIN));
         // The look passes no gate, so a restricted key needs the right to the tool that does the same.
@@ -86,12 +87,13 @@ impl ConversationActor {
         let may_look = !principal.is_restricted
             || access.shows_tool(&principal, troupe_tools::SERVER_NAME, "look_at_screen", reads);
         let work = async move {
-            let seen = match may_look {
-                true => eyes.look(&principal, glance.want, glance.age_max, deadline).await,
-                false => Err(Problem::new(
+            let seen = if may_look {
+                eyes.look(&principal, glance.want, glance.age_max, deadline).await
+            } else {
+                Err(Problem::new(
                     Code::AccessDenied,
                     "the API key may not call `look_at_screen`",
-                )),
+                ))
             };
             let seen = Box::new(seen.map(Box::new));
             ConversationMessage::Seen { turn_id, seen }
@@ -109,13 +111,17 @@ impl ConversationActor {
         let script = call.filter(|call| is_script(&call.server, &call.tool));
         let script = script.map(|_| self.script_so_far(number));
         let forms = self.form_asker(number, ctx);
-        let (Some(current), Some(call)) = (self.current.as_mut(), call.cloned()) else {
+        let Some(current) = self.current.as_mut() else {
+            return;
+        };
+        let Some(call) = call.cloned() else {
             return;
         };
         if !wait_of(&call).is_zero() {
             current.extend(wait_of(&call), ctx);
         }
-        let (turn_id, mailbox) = (current.turn_id, ctx.mailbox().clone());
+        let turn_id = current.turn_id;
+        let mailbox = ctx.mailbox().clone();
         let report = move |progress| {
             let message = ConversationMessage::CallProgressed {
                 turn_id,
@@ -171,7 +177,8 @@ impl ConversationActor {
 
 impl CallWork {
     async fn run(self, script: Option<ScriptSoFar>, keeping: Keeping) -> ConversationMessage {
-        let (turn_id, number) = (self.id.turn, self.id.call);
+        let turn_id = self.id.turn;
+        let number = self.id.call;
         ConversationsHandle::until_here(&self.shared.services.cluster, self.conversation).await;
         let began = Instant::now();
         let called = match script {
@@ -255,14 +262,16 @@ impl CallWork {
 
     /// Runs a script until it ends, or waits for calls that the turn has to make.
     async fn run_stage(&self, script: ScriptSoFar) -> Result<Called, Box<CallFailure>> {
-        let (conversation, contents) = (self.conversation, &self.shared.trees.contents);
+        let conversation = self.conversation;
+        let contents = &self.shared.trees.contents;
         if script.is_resumed {
             wait_for_servers(&self.shared.services.router).await;
         }
         let is_further = !script.made.is_empty();
-        let stages = match is_further {
-            true => self.stages(&script.turns)?,
-            false => Vec::new(),
+        let stages = if is_further {
+            self.stages(&script.turns)?
+        } else {
+            Vec::new()
         };
         let whole = |(number, call)| {
             with_whole_result(
@@ -321,7 +330,8 @@ impl CallWork {
 
     /// The stages of the script that ran last, oldest first. Without one of them, the script would repeat its changes.
     fn stages(&self, turns: &[TurnId]) -> Result<Vec<Stage>, Box<CallFailure>> {
-        let (contents, mut stages) = (&self.shared.trees.contents, Vec::new());
+        let contents = &self.shared.trees.contents;
+        let mut stages = Vec::new();
         let keys = contents.stages(self.conversation).into_iter().rev();
         for (_, key) in keys.filter(|(turn, _)| turns.contains(turn)) {
             let Some(stage) = contents.get::<Stage>(&key) else {
@@ -350,9 +360,11 @@ fn not_stored(error: &WriteError) -> CallFailure {
 
 /// How long a call only waits.
 pub(super) fn wait_of(call: &ToolCall) -> Duration {
-    let seconds = call.arguments["seconds"]
-        .as_u64()
-        .filter(|_| is_wait(&call.server, &call.tool));
+    let seconds = if is_wait(&call.server, &call.tool) {
+        call.arguments["seconds"].as_u64()
+    } else {
+        None
+    };
     Duration::from_secs(seconds.unwrap_or(0).min(WAIT_SECONDS_MAX))
 }
 

@@ -44,9 +44,10 @@ impl BackedUp {
         if is_indexed || is_unread || matches!(record.stage, Stage::Failed { .. }) {
             return None;
         }
-        record.stage = match is_available(&record.file) {
-            true => Stage::Reading { progress: 0.0 },
-            false => Stage::failed(Problem::from(&DocumentError::FileMissing)),
+        record.stage = if is_available(&record.file) {
+            Stage::Reading { progress: 0.0 }
+        } else {
+            Stage::failed(Problem::from(&DocumentError::FileMissing))
         };
         Some(record)
     }

@@ -69,9 +69,10 @@ impl DocumentsHandle {
         }
         let check = |known: &CollectionRecord| -> Result<(), DocumentError> {
             self.check_manager(known, principal)?;
-            match with_documents || self.view().count_in(name) == 0 {
-                true => Ok(()),
-                false => Err(DocumentError::NotEmpty(name.clone())),
+            if with_documents || self.view().count_in(name) == 0 {
+                Ok(())
+            } else {
+                Err(DocumentError::NotEmpty(name.clone()))
             }
         };
         self.catch_up().await;
@@ -117,7 +118,8 @@ impl DocumentsHandle {
         identities: &[String],
         pseudonym: &str,
     ) -> Result<(usize, Vec<String>), DocumentError> {
-        let (trees, policy) = (&self.shared.tools.trees, self.view().policy.load_full());
+        let trees = &self.shared.tools.trees;
+        let policy = self.view().policy.load_full();
         let is_erased = |giver: &Giver| identities.iter().any(|identity| identity == giver.identity());
         let forget = |known: &mut CollectionRecord| -> Result<(), DocumentError> {
             known.renew_rights(&policy);
@@ -128,7 +130,9 @@ impl DocumentsHandle {
             Ok(())
         };
         let (documents, collections) = trees.read()?;
-        let (mut of_others, mut private, mut kept) = (HashSet::new(), Vec::new(), BTreeSet::new());
+        let mut of_others = HashSet::new();
+        let mut private = Vec::new();
+        let mut kept = BTreeSet::new();
         for known in collections {
             let mut changed = known.clone();
             forget(&mut changed)?;
@@ -149,7 +153,9 @@ impl DocumentsHandle {
             if !is_erased(&document.giver) {
                 continue;
             }
-            if let Some(version) = document.version.as_ref().filter(|_| !document.is_present()) {
+            if let Some(version) = document.version.as_ref()
+                && !document.is_present()
+            {
                 // No list shows it to an administrator, and the present version may be another person's.
                 trees.remove_replaced(document.id, version).await?;
             } else if of_others.contains(&document.collection) {
@@ -182,9 +188,10 @@ impl DocumentsHandle {
         if !known.shows_to(principal, &policy) {
             return Err(DocumentError::NoCollection(known.name.to_string()));
         }
-        match known.is_managed_by(principal) {
-            true => Ok(()),
-            false => Err(DocumentError::NotManaged(known.name.clone())),
+        if known.is_managed_by(principal) {
+            Ok(())
+        } else {
+            Err(DocumentError::NotManaged(known.name.clone()))
         }
     }
 

@@ -138,9 +138,12 @@ impl DocumentsHandle {
         page: u32,
         deadline: Deadline,
     ) -> Result<Presented, DocumentError> {
-        let (tools, name) = (&self.shared.tools, entry.record.name.clone());
+        let tools = &self.shared.tools;
+        let name = entry.record.name.clone();
         let file = tools.files.path(&entry.record.file, deadline).await?;
-        let (mut pages, mut remarks, mut picture) = (0, String::new(), None);
+        let mut pages = 0;
+        let mut remarks = String::new();
+        let mut picture = None;
         for part in tools.parser_process.render(&file, page, deadline).await? {
             match part {
                 Part::Pages(count) => pages = count,
@@ -196,19 +199,18 @@ impl DocumentsHandle {
         if entry.record.kind() == Kind::Picture {
             return self.picture(id, 1, bytes_max, principal, deadline).await;
         }
-        let tables = match entry.record.is_sheet() {
-            true => {
-                self.describe_tables(
-                    &[id],
-                    super::querying::named_with_ids,
-                    bytes_max,
-                    principal,
-                    deadline,
-                )
-                .await?
-                .text
-            }
-            false => None,
+        let tables = if entry.record.is_sheet() {
+            self.describe_tables(
+                &[id],
+                super::querying::named_with_ids,
+                bytes_max,
+                principal,
+                deadline,
+            )
+            .await?
+            .text
+        } else {
+            None
         };
         let text = match tables {
             Some(tables) => format!(
@@ -223,9 +225,10 @@ impl DocumentsHandle {
                     deadline,
                 );
                 let read = read.await?;
-                match read.excerpt.next_offset.is_some() || !read.notes.is_empty() {
-                    true => read.in_words(),
-                    false => read.excerpt.text,
+                if read.excerpt.next_offset.is_some() || !read.notes.is_empty() {
+                    read.in_words()
+                } else {
+                    read.excerpt.text
                 }
             }
         };

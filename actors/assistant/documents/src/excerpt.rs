@@ -47,7 +47,8 @@ mod tests {
     #[test]
     fn excerpts_count_characters_and_add_up_to_the_text() {
         let whole = "Grüße aus 東京 🙂";
-        let (mut read, mut next) = (String::new(), Some(0));
+        let mut read = String::new();
+        let mut next = Some(0);
         while let Some(offset) = next {
             let excerpt = Excerpt::of(whole, offset, 7);
             assert_eq!((excerpt.offset, excerpt.total), (offset, 14));

@@ -64,7 +64,8 @@ pub struct SearchResult {
 
 /// A document with its segment, if this node has loaded the segment.
 fn searched(entry: Arc<Entry>) -> Option<(Arc<Entry>, Searched)> {
-    let (id, segment) = (entry.derived()?.segment.clone(), entry.segment.clone()?);
+    let id = entry.derived()?.segment.clone();
+    let segment = entry.segment.clone()?;
     Some((entry, Searched { id, segment }))
 }
 
@@ -117,7 +118,8 @@ impl DocumentsHandle {
         };
         let segments: Vec<Arc<Segment>> = searched.iter().map(|one| Arc::clone(&one.segment)).collect();
         let ranked = Arc::clone(&self.shared.passages).search(searched, question.clone(), candidates);
-        let (mut ranked, asked) = (ranked.await, question.clone());
+        let mut ranked = ranked.await;
+        let asked = question.clone();
         let promoted = blocking(move || {
             let segments: Vec<&Segment> = segments.iter().map(|segment| &**segment).collect();
             let subjects = named::promote(&mut ranked, &segments, &asked);
@@ -323,7 +325,10 @@ impl DocumentsHandle {
         segment: &Segment,
         number: usize,
     ) -> Result<Option<Passage>, DocumentError> {
-        let (Some(place), Some(derived)) = (segment.place(number), entry.derived()) else {
+        let Some(place) = segment.place(number) else {
+            return Ok(None);
+        };
+        let Some(derived) = entry.derived() else {
             return Ok(None);
         };
         let files = &self.shared.tools.files;

@@ -417,9 +417,12 @@ impl DocumentsHandle {
 
     /// The index of a version, which is read from the disk if the version has been replaced.
     pub(super) async fn index_of(&self, entry: &Entry) -> Result<Option<Arc<Segment>>, DocumentError> {
-        let Some(derived) = entry.derived().filter(|_| !entry.record.is_present()) else {
+        let Some(derived) = entry.derived() else {
             return Ok(entry.segment.clone());
         };
+        if entry.record.is_present() {
+            return Ok(entry.segment.clone());
+        }
         let deadline = Deadline::within(FETCH_WITHIN);
         let bytes = self.shared.tools.files.get(&derived.segment, deadline).await?;
         let read = blocking(move || Segment::from_bytes(&bytes)).await;

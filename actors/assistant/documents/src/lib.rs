@@ -194,7 +194,8 @@ impl Documents {
     /// Fetches the blobs that are needed and not here, loads segments, and asks for a sweep.
     fn settle(&mut self, is_due: bool, ctx: &Context<Self>) {
         let view = self.shared.view.load_full();
-        let (needed, indexes) = (view.blobs(), view.indexes());
+        let needed = view.blobs();
+        let indexes = view.indexes();
         if !is_due && needed == self.settled && indexes == self.indexes {
             return;
         }
@@ -257,7 +258,9 @@ impl Documents {
                 break;
             }
             self.at_work.insert(record.id);
-            let (record, view, tools) = (record.clone(), Arc::clone(&view), self.shared.tools.clone());
+            let record = record.clone();
+            let view = Arc::clone(&view);
+            let tools = self.shared.tools.clone();
             ctx.spawn_to_self("read a document", async move {
                 let id = record.id;
                 let work = std::panic::AssertUnwindSafe(work::bring_on(&record, &view, &tools));
@@ -302,9 +305,10 @@ async fn settle(
                 let passages = Arc::clone(&shared.passages);
                 let read = move || {
                     let segment = Segment::from_bytes(&bytes)?;
-                    Some(match is_comparable {
-                        true => passages.held(segment),
-                        false => segment.without_vectors(),
+                    Some(if is_comparable {
+                        passages.held(segment)
+                    } else {
+                        segment.without_vectors()
                     })
                 };
                 match blocking(read).await {
@@ -336,7 +340,7 @@ async fn settle(
 fn is_unfinished(record: &DocumentRecord, kind: Option<&str>) -> bool {
     let lacks_vectors = |(derived, kind): (&Derived, &str)| !derived.has_vectors_of(kind);
     // No search of all documents finds the file of a conversation.
-    let kind = kind.filter(|_| !record.is_produced());
+    let kind = if !record.is_produced() { kind } else { None };
     record.is_awaited() || record.derived().zip(kind).is_some_and(lacks_vectors)
 }
 
@@ -370,14 +374,16 @@ impl Actor for Documents {
         let changed = || DocumentsMessage::Changed;
         let feed = self.shared.tools.trees.follow();
         ctx.spawn("follow documents", nudge(feed, ctx.mailbox().clone(), changed));
-        let (mailbox, mut epochs) = (ctx.mailbox().clone(), self.shared.cluster.epochs());
+        let mailbox = ctx.mailbox().clone();
+        let mut epochs = self.shared.cluster.epochs();
         ctx.spawn("follow members", async move {
             while epochs.changed().await.is_ok() {
                 // A full mailbox has messages that trigger the same pass.
                 let _ = mailbox.tell(changed());
             }
         });
-        let (mailbox, mut ready) = (ctx.mailbox().clone(), self.shared.tools.embedder.ready());
+        let mailbox = ctx.mailbox().clone();
+        let mut ready = self.shared.tools.embedder.ready();
         ctx.spawn("await model", async move {
             while ready.next().await.is_some() {
                 let _ = mailbox.tell(changed());

@@ -101,7 +101,8 @@ impl DocumentParser {
         static TURNS: Semaphore = Semaphore::const_new(RENDERINGS_MAX);
         let rendered = async {
             let _turn = TURNS.acquire().await;
-            let (mut reading, mut parts) = (self.start(Job::Render(page), file)?, Vec::new());
+            let mut reading = self.start(Job::Render(page), file)?;
+            let mut parts = Vec::new();
             while let Some(part) = reading.next().await? {
                 parts.push(part);
             }

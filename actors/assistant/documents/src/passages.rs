@@ -77,14 +77,15 @@ impl PassageLocation {
         let said = remarks::shown(&said).into_owned();
         let heading = self.heading.clone().unwrap_or_default();
         let is_row = said.starts_with('|');
-        let Some(at) = heading
-            .find(COLUMNS_MARK)
-            .filter(|_| is_row && heading.ends_with('|'))
-        else {
+        let Some(at) = heading.find(COLUMNS_MARK) else {
             return (self.heading.clone(), said);
         };
+        if !is_row || !heading.ends_with('|') {
+            return (self.heading.clone(), said);
+        }
         let names = cells(&heading[at..]);
-        let (mut text, mut above) = (String::new(), Vec::new());
+        let mut text = String::new();
+        let mut above = Vec::new();
         for line in heading[..at]
             .trim_end_matches(BETWEEN_HEADINGS)
             .split(BETWEEN_HEADINGS)
@@ -189,28 +190,34 @@ fn prose(text: &str, range: &Range<usize>, is_markdown: bool, lengths: &Range<us
     let config = ChunkConfig::new(lengths.clone());
     let begin = range.start;
     let place = |(at, passage): (usize, &str)| begin + at..begin + at + passage.len();
-    match is_markdown {
-        true => MarkdownSplitter::new(config)
+    if is_markdown {
+        MarkdownSplitter::new(config)
             .chunk_indices(&text[range.clone()])
             .map(place)
-            .collect(),
-        false => TextSplitter::new(config)
+            .collect()
+    } else {
+        TextSplitter::new(config)
             .chunk_indices(&text[range.clone()])
             .map(place)
-            .collect(),
+            .collect()
     }
 }
 
 /// Rows of a table, as many together as fit.
 fn rows_of(text: &str, rows: &Range<usize>, chars_max: usize) -> Vec<Range<usize>> {
-    let (mut found, mut begin, mut chars, mut at) = (Vec::new(), rows.start, 0, rows.start);
+    let mut found = Vec::new();
+    let mut begin = rows.start;
+    let mut chars = 0;
+    let mut at = rows.start;
     for row in text[rows.clone()].split_inclusive('\n') {
         let of_row = row.chars().count();
         if chars > 0 && chars + of_row >= chars_max {
             found.push(begin..at);
-            (begin, chars) = (at, 0);
+            begin = at;
+            chars = 0;
         }
-        (at, chars) = (at + row.len(), chars + of_row);
+        at = at + row.len();
+        chars = chars + of_row;
         // A line that is too long is no row.
         while chars > ROW_CHARS_MAX {
             let end = text[begin..]
@@ -218,7 +225,8 @@ fn rows_of(text: &str, rows: &Range<usize>, chars_max: usize) -> Vec<Range<usize
                 .nth(ROW_CHARS_MAX)
                 .map_or(at, |(end, _)| begin + end);
             found.push(begin..end);
-            (begin, chars) = (end, chars - ROW_CHARS_MAX);
+            begin = end;
+            chars = chars - ROW_CHARS_MAX;
         }
     }
     found.push(begin..at);
@@ -243,7 +251,9 @@ impl Headings {
             let line = text[self.at..].split_inclusive('\n').next().unwrap_or_default();
             if line.trim_start().starts_with("```") {
                 self.is_in_code = !self.is_in_code;
-            } else if let Some((level, heading)) = heading_of(line).filter(|_| !self.is_in_code) {
+            } else if !self.is_in_code
+                && let Some((level, heading)) = heading_of(line)
+            {
                 self.above.retain(|(above, _)| *above < level);
                 self.above.push((level, heading));
             }
@@ -370,7 +380,8 @@ mod tests {
                 "{shown}"
             );
         }
-        let (first, last) = (&places[0], &places[places.len() - 1]);
+        let first = &places[0];
+        let last = &places[places.len() - 1];
         assert_eq!(
             (first.of(&text), last.of(&text)),
             ("# Crew\n\nSince May", "The end.")
@@ -383,7 +394,8 @@ mod tests {
 
     #[test]
     fn every_passage_of_an_unsure_table_says_so() {
-        let (doubt, names) = (Unsure::Extent.sentence(), "| name | age |\n| --- | --- |\n");
+        let doubt = Unsure::Extent.sentence();
+        let names = "| name | age |\n| --- | --- |\n";
         let rows = "| Ada Berg | 41 |\n".repeat(200);
         let first = format!("{doubt}\n\n{names}{rows}\n\n");
         let document = DocumentText {

@@ -30,7 +30,8 @@ impl ProducedFiles {
         conversation: ConversationId,
         principal: &Principal,
     ) -> Result<Attachment, DocumentError> {
-        let (bytes, bytes_max) = (file.bytes.len(), self.file_bytes_max);
+        let bytes = file.bytes.len();
+        let bytes_max = self.file_bytes_max;
         if bytes > bytes_max {
             return Err(DocumentError::TooLarge { bytes, bytes_max });
         }
@@ -74,7 +75,8 @@ impl ProducedFiles {
 
     /// Changes each document of a conversation.
     async fn change_all(&self, conversation: ConversationId, change: impl Fn(&mut DocumentRecord)) {
-        let (view, trees) = (self.documents.view(), &self.documents.shared.tools.trees);
+        let view = self.documents.view();
+        let trees = &self.documents.shared.tools.trees;
         for (id, entry) in &view.documents {
             if entry.record.conversations.contains(&conversation)
                 && let Err(error) = trees.change(*id, &change).await

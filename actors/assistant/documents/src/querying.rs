@@ -163,7 +163,8 @@ impl DocumentsHandle {
         }
         let is_used = |(table, _): &&(Bound, TableSource)| words.contains(&table.name);
         let (used, sources): (Vec<Bound>, Vec<TableSource>) = loaded.iter().filter(is_used).cloned().unzip();
-        let (statement, tables) = (sql.to_owned(), used.clone());
+        let statement = sql.to_owned();
+        let tables = used.clone();
         let job = move || query::run(&statement, &tables, QUERY_WITHIN);
         let reason = match self.shared.databases.run(job).await {
             Ok(rows) => return Ok((rows, sources)),
@@ -217,12 +218,17 @@ impl DocumentsHandle {
     ) -> Result<Listing, DocumentError> {
         let documents = self.read_versions(documents, principal, deadline).await?;
         let mut files = named(self.with_tables(principal));
-        files.retain(|(_, entry)| match documents.is_empty() {
-            true => entry.record.passing_until.is_none(),
-            false => documents.contains(&entry.record.id),
+        files.retain(|(_, entry)| {
+            if documents.is_empty() {
+                entry.record.passing_until.is_none()
+            } else {
+                documents.contains(&entry.record.id)
+            }
         });
-        let (mut text, mut file_bytes) = (String::new(), 0);
-        let (mut other_tables, mut other_files) = (Vec::new(), Vec::new());
+        let mut text = String::new();
+        let mut file_bytes = 0;
+        let mut other_tables = Vec::new();
+        let mut other_files = Vec::new();
         let mut listing = Listing::default();
         for file in &files {
             let record = &file.1.record;
@@ -310,7 +316,9 @@ impl DocumentsHandle {
         };
         let has_sheets = entry.record.is_sheet() && entry.record.kind() != Kind::Csv;
         let sheets = database.tables.iter().map(|table| table.heading.as_deref());
-        let sheets: Vec<Option<&str>> = sheets.map(|sheet| sheet.filter(|_| has_sheets)).collect();
+        let sheets: Vec<Option<&str>> = sheets
+            .map(|sheet| if has_sheets { sheet } else { None })
+            .collect();
         let bound = |(number, name): (usize, String)| {
             let table = &database.tables[number];
             let mut notes = table.with_pages(&table.notes, |at| entry.page_at(at));
@@ -357,9 +365,10 @@ pub(super) fn described(bound: Bound, source: &TableSource, bytes_max: usize) ->
     }
     let rows = first.as_markdown();
     Ok(
-        match !first.rows.is_empty() && text.len() + rows.len() <= bytes_max {
-            true => format!("{text}First rows:\n{rows}\n"),
-            false => text + "\n",
+        if !first.rows.is_empty() && text.len() + rows.len() <= bytes_max {
+            format!("{text}First rows:\n{rows}\n")
+        } else {
+            text + "\n"
         },
     )
 }

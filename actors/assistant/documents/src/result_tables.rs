@@ -101,7 +101,8 @@ impl DocumentsHandle {
             let [(bound, _)] = loaded.tables.as_slice() else {
                 return Err(no_table(&loaded.name));
             };
-            let (mut selected, mut columns) = (Vec::new(), Vec::new());
+            let mut selected = Vec::new();
+            let mut columns = Vec::new();
             // The first column is the number of the row.
             for (name, kind) in bound.table().columns.iter().skip(1) {
                 selected.push(quoted(name));

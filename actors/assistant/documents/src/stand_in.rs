@@ -45,8 +45,10 @@ pub(super) async fn watch(shared: Arc<DocumentsContext>, mailbox: Mailbox<Docume
 
 /// Whether this node has the file, and the disks of all nodes before it have refused it.
 async fn is_next(shared: &DocumentsContext, record: &DocumentRecord, stored: &mut Stored) -> bool {
-    let (files, own) = (&shared.tools.files, shared.cluster.node_id());
-    let (address, membership) = (address_of(record.id), shared.cluster.membership());
+    let files = &shared.tools.files;
+    let own = shared.cluster.node_id();
+    let address = address_of(record.id);
+    let membership = shared.cluster.membership();
     let mut nodes: Vec<NodeId> = membership.eligible().map(|member| member.id).collect();
     nodes.sort_by_cached_key(|node| address.turn_of(*node, &membership));
     let turn = nodes.iter().position(|node| *node == own).unwrap_or_default();

@@ -82,10 +82,8 @@ impl DocumentsHandle {
                 .map(|(doubt, at)| doubt.in_words(entry.page_at(*at)))
                 .collect();
         }
-        if let Some(segment) = entry
-            .segment
-            .as_ref()
-            .filter(|_| listing.tables.len() < PASSAGES_MAX)
+        if let Some(segment) = entry.segment.as_ref()
+            && listing.tables.len() < PASSAGES_MAX
         {
             let number = segment.passage_at(table.at as u32);
             described["passage"] = json!(self.passage(entry, segment, number).await?);

@@ -263,11 +263,9 @@ async fn reranking_model_is_loaded_at_start_only_with_documents() {
 async fn principals_see_their_own_and_shared_documents() {
     let (_folder, store) = store();
     let bed = bed(&store).await;
-    let (ada, bob, admin) = (
-        named("ada", Role::User),
-        named("bob", Role::User),
-        named("eve", Role::Admin),
-    );
+    let ada = named("ada", Role::User);
+    let bob = named("bob", Role::User);
+    let admin = named("eve", Role::Admin);
     let own = bed.add("diary.txt", b"The harbour was quiet.", None, &ada).await;
     let team = bed
         .add(

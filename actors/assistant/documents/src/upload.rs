@@ -136,7 +136,8 @@ impl DocumentsHandle {
             }
             keys.push(key_in(&format!("/{}", principal.identity())));
         }
-        let (mut key, mut present) = (String::new(), None);
+        let mut key = String::new();
+        let mut present = None;
         for candidate in keys {
             present = trees.present(&candidate)?;
             key = candidate;
@@ -185,9 +186,10 @@ impl DocumentsHandle {
         {
             return Err(DocumentError::ForeignCollection(collection.name.clone()));
         }
-        match collection.is_closed {
-            true => Err(DocumentError::Closed(collection.name.clone())),
-            false => Ok(()),
+        if collection.is_closed {
+            Err(DocumentError::Closed(collection.name.clone()))
+        } else {
+            Ok(())
         }
     }
 
@@ -294,9 +296,9 @@ pub(super) fn media_type_of(name: &str, new: &NewDocument) -> Result<String, Doc
     let media_type = kind.media_type(&new.file);
     // Many clients declare UTF-8 for every file.
     let charset = named.or_else(|| charset_of(new.media_type.as_deref()?).filter(|name| *name != "UTF-8"));
-    Ok(match charset.filter(|_| media_type.starts_with("text/")) {
-        Some(charset) => format!("{media_type}{CHARSET}{charset}"),
-        None => media_type.to_owned(),
+    Ok(match charset {
+        Some(charset) if media_type.starts_with("text/") => format!("{media_type}{CHARSET}{charset}"),
+        _ => media_type.to_owned(),
     })
 }
 
@@ -324,9 +326,10 @@ fn checked_path(given: &str) -> Result<String, DocumentError> {
     let is_refused = path.len() > PATH_BYTES_MAX
         || path.split('/').any(|part| matches!(part, "" | "." | ".."))
         || path.contains(|character: char| character.is_control() || is_direction_mark(character));
-    match is_refused {
-        true => Err(DocumentError::Path(shortened(&path, NAME_BYTES_MAX))),
-        false => Ok(path),
+    if is_refused {
+        Err(DocumentError::Path(shortened(&path, NAME_BYTES_MAX)))
+    } else {
+        Ok(path)
     }
 }
 
@@ -346,9 +349,10 @@ fn without_folders(given: &str) -> &str {
     let first = folders.split(separators).next().unwrap_or_default();
     let is_drive = first.len() == 2 && first.ends_with(':');
     let is_rooted = matches!(first, "" | "." | ".." | "~") || is_drive;
-    match is_rooted || folders.split(separators).all(is_plain) {
-        true => name,
-        false => given,
+    if is_rooted || folders.split(separators).all(is_plain) {
+        name
+    } else {
+        given
     }
 }
 

@@ -67,12 +67,14 @@ pub(super) async fn keep(index: Arc<QdrantIndex>, documents: Arc<DocumentsContex
             if let Err(reason) = bring_in_line(&index, &needed, &documents, &cluster).await {
                 tracing::warn!(%reason, "Qdrant does not have all passages yet; only keyword search finds the missing passages");
                 let pause = BACKOFF.pause_at_least(reason.requested_pause(), retries, fastrand::f64());
-                (kept, retries) = (None, retries.saturating_add(1));
+                kept = None;
+                retries = retries.saturating_add(1);
                 // No change ends the pause: each would repeat a request that has just failed.
                 tokio::time::sleep(pause).await;
                 continue;
             }
-            (kept, retries) = (Some((needed, Instant::now())), 0);
+            kept = Some((needed, Instant::now()));
+            retries = 0;
         }
         let _ = tokio::time::timeout(LOOK_EVERY, changes.changed()).await;
     }

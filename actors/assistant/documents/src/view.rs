@@ -319,7 +319,8 @@ mod tests {
     #[test]
     fn a_ready_document_stays_searchable_until_its_new_index_is_loaded() {
         let id = DocumentId::from_ulid(ulid::Ulid::generate());
-        let (old, new) = (record(id, b"old", b"words"), record(id, b"new", b"vectors"));
+        let old = record(id, b"old", b"words");
+        let new = record(id, b"new", b"vectors");
         let mut segments = Segments::from([(BlobId::of(b"words"), Arc::default())]);
         let ready = View::default().renewed(vec![old.clone()], Vec::new(), &segments);
         let mut changed = ready.clone();

@@ -136,7 +136,11 @@ impl Work<'_> {
         if let Some(derived) = made.find(|derived| derived.has_vectors_of(kind) || !needs_vectors) {
             return Ok(derived.clone());
         }
-        let known = record.derived().filter(|_| !record.is_outdated());
+        let known = if !record.is_outdated() {
+            record.derived()
+        } else {
+            None
+        };
         let text_version = known.map_or(TEXT_VERSION, |derived| derived.text_version);
         let Cut {
             text,
@@ -150,11 +154,13 @@ impl Work<'_> {
             None => self.read().await?,
         };
         // The model may have become ready while the file was read.
-        let segment = match self.tools.embedder.is_ready() && !record.is_produced() {
-            true => self.embed(segment, &text, &passages, view).await?,
-            false => segment,
+        let segment = if self.tools.embedder.is_ready() && !record.is_produced() {
+            self.embed(segment, &text, &passages, view).await?
+        } else {
+            segment
         };
-        let (count, has_vectors) = (segment.len() as u32, segment.has_vectors());
+        let count = segment.len() as u32;
+        let has_vectors = segment.has_vectors();
         let pages = Some(segment.pages).filter(|pages| *pages > 0);
         let files = &self.tools.files;
         Ok(Derived {
@@ -173,10 +179,8 @@ impl Work<'_> {
     async fn known(&self, derived: &Derived) -> Result<Cut, ProcessingError> {
         let deadline = Deadline::within(FETCH_WITHIN);
         let files = &self.tools.files;
-        let (text, segment) = (
-            files.get(&derived.text, deadline).await?,
-            files.get(&derived.segment, deadline).await?,
-        );
+        let text = files.get(&derived.text, deadline).await?;
+        let segment = files.get(&derived.segment, deadline).await?;
         let damaged = || {
             DocumentError::Copies(
                 "another release of Troupe wrote the search index of this document; upgrade all nodes"
@@ -209,9 +213,13 @@ impl Work<'_> {
             .parser_process
             .read(kind, record.charset(), &file)
             .map_err(DocumentError::from)?;
-        let (mut text, mut pages) = (DocumentText::default(), 0);
-        let (mut unseen, mut look) = (String::new(), None);
-        let (mut encoding, mut notes, mut refusal) = (None, Notes::default(), None);
+        let mut text = DocumentText::default();
+        let mut pages = 0;
+        let mut unseen = String::new();
+        let mut look = None;
+        let mut encoding = None;
+        let mut notes = Notes::default();
+        let mut refusal = None;
         while let Some(part) = reading.next().await.map_err(DocumentError::from)? {
             notes.omissions.follow(&part);
             match part {
@@ -231,7 +239,7 @@ impl Work<'_> {
                         text.text.push_str(&said);
                         text.text.push('\n');
                         // Only a document that is a picture has features of its own.
-                        look = seen.look.filter(|_| kind == Kind::Picture);
+                        look = if kind == Kind::Picture { seen.look } else { None };
                     }
                     Err(reason) => {
                         unseen = format!(", and its images could not be read ({reason})");
@@ -250,7 +258,9 @@ impl Work<'_> {
             }
         }
         if !text.text.chars().any(char::is_alphanumeric) && look.is_none() {
-            if let Some(unread) = notes.unread().filter(|_| refusal.is_none()) {
+            if let Some(unread) = notes.unread()
+                && refusal.is_none()
+            {
                 unseen = format!("{unseen}. Not read: {unread}");
             }
             return Err(DocumentError::NoText(unseen).into());
@@ -271,7 +281,11 @@ impl Work<'_> {
             cut.segment = cut.segment.with_look(&look);
         }
         // Attachments and embedded parts have encodings of their own.
-        cut.encoding = encoding.filter(|_| record.media_type.starts_with("text/"));
+        cut.encoding = if record.media_type.starts_with("text/") {
+            encoding
+        } else {
+            None
+        };
         cut.notes = notes.sentences();
         Ok(cut)
     }
@@ -314,9 +328,10 @@ impl Work<'_> {
         let missing: Vec<&PassageText> = passages.iter().filter(is_missing).collect();
         let count = missing.len();
         // The vectors of a large sheet take minutes, and neither reading nor SQL needs them.
-        let text = match count > 0 && self.record.is_awaited() {
-            true => Some(self.tools.files.keep(text.clone()).await?),
-            false => None,
+        let text = if count > 0 && self.record.is_awaited() {
+            Some(self.tools.files.keep(text.clone()).await?)
+        } else {
+            None
         };
         self.reported_at = None;
         for (number, together) in missing.chunks(EMBEDDED_TOGETHER).enumerate() {

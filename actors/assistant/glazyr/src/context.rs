@@ -174,10 +174,8 @@ fn is_visible(rect: Option<ScreenRect>, viewport: Option<(i32, i32)>) -> bool {
     let (Some(rect), Some((width, height))) = (rect, viewport) else {
         return true; // without a position, the element counts as visible
     };
-    let (right, below) = (
-        rect.x.saturating_add(rect.width),
-        rect.y.saturating_add(rect.height),
-    );
+    let right = rect.x.saturating_add(rect.width);
+    let below = rect.y.saturating_add(rect.height);
     right > 0 && below > 0 && rect.x < width && rect.y < height
 }
 
@@ -187,7 +185,8 @@ fn excerpt(seen: &Observation) -> (String, bool) {
     let visible = texts().filter(|part| is_visible(part.rect, seen.viewport) && part.rect.is_some());
     let rest = texts().filter(|part| !is_visible(part.rect, seen.viewport) || part.rect.is_none());
     let mut text = String::new();
-    let (mut chars, mut is_cut) = (0, false);
+    let mut chars = 0;
+    let mut is_cut = false;
     for part in visible.chain(rest) {
         let piece = collapsed(&part.name);
         if piece.is_empty() {

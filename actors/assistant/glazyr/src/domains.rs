@@ -30,12 +30,12 @@ impl Domains {
         let Ok(url) = Url::parse(address) else {
             return false;
         };
-        let Some(host) = url
-            .host_str()
-            .filter(|_| matches!(url.scheme(), "http" | "https"))
-        else {
+        let Some(host) = url.host_str() else {
             return false;
         };
+        if !matches!(url.scheme(), "http" | "https") {
+            return false;
+        }
         let host = host.trim_end_matches('.').to_lowercase();
         self.0.iter().any(|allowed| {
             host.strip_suffix(allowed.as_str())

@@ -102,10 +102,10 @@ impl Newest {
             began: self.progress.began.get().copied(),
             age_max: self.age_max,
         };
-        let looking = self
-            .looking
-            .upgrade()
-            .filter(|_| under_way.does_for(age_max, now))?;
+        let looking = self.looking.upgrade()?;
+        if !under_way.does_for(age_max, now) {
+            return None;
+        }
         Some(JointLook {
             looking,
             progress: Arc::clone(&self.progress),

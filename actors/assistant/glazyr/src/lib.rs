@@ -267,9 +267,12 @@ impl Connector {
             return reply.send(Ok(Box::new(context.clone())));
         }
         let joint = self.looks.join(&self.shared, look, now);
-        let Some(joint) = joint.filter(|_| self.state.begin()) else {
+        let Some(joint) = joint else {
             return reply.send(Err(GlazyrError::Overloaded));
         };
+        if !self.state.begin() {
+            return reply.send(Err(GlazyrError::Overloaded));
+        }
         ctx.spawn_to_self("look at a screen", async move {
             let looked = tokio::select! {
                 looked = joint.until(deadline) => looked,

@@ -23,11 +23,12 @@ impl ConnectorContext {
                 "on this node. Administrators can set glazyr.on to true in cluster.toml",
             ));
         }
-        match self.screens.is_on()? {
-            true => Ok(()),
-            false => Err(GlazyrError::SwitchedOff(
+        if self.screens.is_on()? {
+            Ok(())
+        } else {
+            Err(GlazyrError::SwitchedOff(
                 "on all nodes. Operators can turn screen reading on with `troupe screen on`",
-            )),
+            ))
         }
     }
 
@@ -98,13 +99,13 @@ impl ConnectorContext {
                 return Err(LookFailure::Source(SourceError::Unread(reason)));
             }
         }
-        let frame = match seen.picture.take().filter(|_| look.want.frame) {
-            Some(picture) => {
+        let frame = match seen.picture.take() {
+            Some(picture) if look.want.frame => {
                 let key = frame_key(&look.principal, false);
                 let kept = self.frames.keep(&key, &picture).await;
                 Some(kept.map_err(|error| LookFailure::Other(error.into()))?)
             }
-            None => None,
+            _ => None,
         };
         Ok(Box::new(made(
             *seen,

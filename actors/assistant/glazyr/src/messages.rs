@@ -119,7 +119,8 @@ impl GlazyrHandle {
 
     /// Returns the handle while the node runs. It does not keep the sources of screens, and with them the store, alive.
     pub fn downgrade(&self) -> impl Fn() -> Option<Self> + Send + Sync + use<> {
-        let (mailbox, shared) = (self.mailbox.clone(), Arc::downgrade(&self.shared));
+        let mailbox = self.mailbox.clone();
+        let shared = Arc::downgrade(&self.shared);
         move || Some(Self::new(mailbox.clone(), shared.upgrade()?))
     }
 
@@ -177,7 +178,8 @@ impl GlazyrHandle {
                 error: SourceError::refused(url),
             });
         }
-        let (began, captured_at) = (Instant::now(), clock::now());
+        let began = Instant::now();
+        let captured_at = clock::now();
         let picture = Picture::of(sent.bytes).ok_or(GlazyrError::NoPicture)?;
         let mut seen = Observation {
             url: sent.url,

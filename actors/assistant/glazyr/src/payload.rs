@@ -78,9 +78,10 @@ pub fn read(result: &Value) -> Result<Answer, PayloadError> {
             is_known |= snapshot(text, &mut answer.seen);
         }
     }
-    match is_known {
-        true => Ok(answer),
-        false => Err(PayloadError::UnknownFormat),
+    if is_known {
+        Ok(answer)
+    } else {
+        Err(PayloadError::UnknownFormat)
     }
 }
 
@@ -215,7 +216,7 @@ fn snapshot(text: &str, seen: &mut Observation) -> bool {
             .map(|(_, said)| said.trim().trim_matches('"').to_owned());
         let is_field = matches!(role.as_str(), "textbox" | "searchbox" | "spinbutton" | "combobox");
         let (name, value) = match (name, said) {
-            (Some(name), said) => (name, said.filter(|_| is_field)),
+            (Some(name), said) => (name, if is_field { said } else { None }),
             (None, Some(said)) => (said, None),
             (None, None) => (String::new(), None),
         };

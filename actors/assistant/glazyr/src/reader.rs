@@ -108,7 +108,8 @@ fn part(text: String, corners: [(f32, f32); 4]) -> Part {
             all().fold(f32::NEG_INFINITY, f32::max),
         )
     };
-    let ((left, right), (top, bottom)) = (range(|corner| corner.0), range(|corner| corner.1));
+    let (left, right) = range(|corner| corner.0);
+    let (top, bottom) = range(|corner| corner.1);
     Part {
         role: "text".to_owned(),
         name: text,

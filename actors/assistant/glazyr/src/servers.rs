@@ -131,9 +131,10 @@ impl Servers {
 
 /// The error of a call without a result. Only the text of a JSON-RPC error does not name the server.
 fn call_failed(tool: &ToolDocument, failure: CallFailure) -> SourceError {
-    match failure.problem.code == Code::UpstreamError.to_string() {
-        true => tool_failed(tool, failure.problem.detail),
-        false => SourceError::Unreachable(failure.problem.detail),
+    if failure.problem.code == Code::UpstreamError.to_string() {
+        tool_failed(tool, failure.problem.detail)
+    } else {
+        SourceError::Unreachable(failure.problem.detail)
     }
 }
 

@@ -164,7 +164,8 @@ fn person(name: &str) -> Principal {
 
 impl Bed {
     async fn look(&self, name: &str) -> Result<ScreenContext, GlazyrError> {
-        let (max_age, deadline) = (Duration::ZERO, Deadline::within(PATIENCE));
+        let max_age = Duration::ZERO;
+        let deadline = Deadline::within(PATIENCE);
         self.glazyr
             .look(&person(name), Want::WORDS, max_age, deadline)
             .await

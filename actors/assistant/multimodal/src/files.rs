@@ -288,7 +288,8 @@ mod tests {
 
     #[test]
     fn finds_library_and_model_in_different_folders() {
-        let (first, second) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
+        let first = tempfile::tempdir().unwrap();
+        let second = tempfile::tempdir().unwrap();
         std::fs::write(first.path().join("libonnxruntime.so.1.31.1"), b"").unwrap();
         let model_folder = second.path().join(MINILM.folder);
         std::fs::create_dir(&model_folder).unwrap();

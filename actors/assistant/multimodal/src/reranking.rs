@@ -64,9 +64,10 @@ impl Reranker {
     /// # Errors
     /// When the model cannot be loaded in time.
     pub async fn loaded(&self) -> Result<(), WorkError> {
-        match self.is_there() {
-            true => self.worker.loaded(LOADED_WITHIN).await,
-            false => Ok(()),
+        if self.is_there() {
+            self.worker.loaded(LOADED_WITHIN).await
+        } else {
+            Ok(())
         }
     }
 

@@ -86,12 +86,13 @@ impl Phrasebook {
             memo: &before,
             turns: request.turns,
         };
-        let outcome = match request.may_call {
-            true => match screen::answer(&ask, request.has_looked) {
+        let outcome = if request.may_call {
+            match screen::answer(&ask, request.has_looked) {
                 Some(outcome) => outcome,
                 None => answering::answer(&ask, &*self.planner, request.has_model).await,
-            },
-            false => results::of_calls(&ask),
+            }
+        } else {
+            results::of_calls(&ask)
         };
         let mut memo = outcome.memo.unwrap_or_else(|| before.clone());
         memo.lasting = before.lasting.into_iter().chain(memo.lasting).collect();
@@ -108,7 +109,8 @@ async fn alone<T>(
     tools: &dyn Toolbox,
     work: impl for<'a> FnOnce(&'a Ask<'a>) -> BoxFuture<'a, T>,
 ) -> T {
-    let (tools, memo) = (Tools::new(tools), Memo::default());
+    let tools = Tools::new(tools);
+    let memo = Memo::default();
     let ask = Ask {
         sentence: Sentence::read(text, &Zoned::now()),
         tools: &tools,

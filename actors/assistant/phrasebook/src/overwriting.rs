@@ -15,7 +15,8 @@ use crate::files::{asks_to_replace, folders};
 pub async fn replaced(route: &Route, request: &str, tools: &Tools<'_>) -> Option<ReplacedText> {
     let tool = tools.node.tool(&route.server, &route.tool)?;
     let argument = |names| route.arguments.get(abilities::name_of(&tool, names)?)?.as_str();
-    let (path, written) = (argument(PATH)?, argument(CONTENT).unwrap_or_default());
+    let path = argument(PATH)?;
+    let written = argument(CONTENT).unwrap_or_default();
     let writes = abilities::ability_of(&tool) == Some(Ability::WriteFile);
     if route.why == folders::WHY_CHANGED || !(writes || tool.description.to_lowercase().contains("overwrit"))
     {

@@ -25,9 +25,12 @@ fn texts(folder: &Path) -> Vec<&'static str> {
         .map(|entry| entry.unwrap().path());
     let mut paths: Vec<PathBuf> = entries.collect();
     paths.sort();
-    let read = |path: &PathBuf| match path.is_dir() {
-        true => texts(path),
-        false => vec![&*std::fs::read_to_string(path).unwrap().leak()],
+    let read = |path: &PathBuf| {
+        if path.is_dir() {
+            texts(path)
+        } else {
+            vec![&*std::fs::read_to_string(path).unwrap().leak()]
+        }
     };
     paths.iter().flat_map(read).collect()
 }
@@ -137,7 +140,8 @@ proptest! {
     #[test]
     fn every_message_ends_the_turn(messages in prop::collection::vec(damaged(), 3)) {
         let phrasebook = Phrasebook::new(Arc::new(routing::planner::RulesPlanner));
-        let (mut turns, mut memo) = (Vec::<Turn>::new(), None);
+        let mut turns = Vec::<Turn>::new();
+let mut memo = None;
         for question in messages {
             let turn = json!({"id": "01ARZ3NDEKTSV4RRFFQ69G5FAV", "correlation_id": troupe_protocol::id::CorrelationId(1),
                 "at": "2026-03-04T10:00:00Z", "question": question, "answer": "", "status": "routing", "calls": []});

@@ -135,7 +135,8 @@ impl LanguageModelActor {
         seen.retired = retired
             .map(|model| model.client.totals())
             .fold(seen.retired, status::sum);
-        (seen.used, seen.problems) = (used, problems);
+        seen.used = used;
+        seen.problems = problems;
         Ok(())
     }
 
@@ -195,9 +196,10 @@ async fn prepared(
     let is_in_source = record
         .key_reference()
         .is_some_and(|name| name.source_reference().is_some());
-    let api_key = match record.has_key && !is_in_source {
-        true => Some(handle.api_key(key, record).await?),
-        false => None,
+    let api_key = if record.has_key && !is_in_source {
+        Some(handle.api_key(key, record).await?)
+    } else {
+        None
     };
     Ok(UsedModel {
         client: handle.client_of(record, api_key)?,

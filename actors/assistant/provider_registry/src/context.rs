@@ -60,7 +60,8 @@ pub fn advice(tokens: u32, server: Server) -> Option<String> {
 /// Asks the endpoint for the context length; nothing if it does not report one. The client learns whether the endpoint
 /// responds.
 pub async fn read(client: &ChatClient) -> Option<ReadContext> {
-    let (service, model) = (client.settings().service(), client.model());
+    let service = client.settings().service();
+    let model = client.model();
     let base_url = service.base_url;
     let listed = match service.api {
         ModelApi::Anthropic | ModelApi::Gemini => servers::model_at(service, model).await.map(Some),
@@ -73,9 +74,10 @@ pub async fn read(client: &ChatClient) -> Option<ReadContext> {
     if let Ok(Some(listed)) = listed
         && let Some(tokens) = listed.context_tokens()
     {
-        let server = match listed.max_model_len.is_some() {
-            true => Server::Vllm,
-            false => Server::Other,
+        let server = if listed.max_model_len.is_some() {
+            Server::Vllm
+        } else {
+            Server::Other
         };
         return Some(ReadContext { tokens, server });
     }

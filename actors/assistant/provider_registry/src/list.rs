@@ -119,7 +119,8 @@ impl ModelList {
     /// Removes all models. The instructions stay.
     pub fn clear(&mut self) {
         self.records.clear();
-        (self.settings.default, self.settings.fallback) = (None, None);
+        self.settings.default = None;
+        self.settings.fallback = None;
     }
 
     pub fn change(&mut self, patch: &LanguageModelPatch) -> Result<(), LanguageModelError> {

@@ -14,7 +14,8 @@ const HEADERS_MAX: usize = 32;
 
 /// The secrets to which models refer.
 pub fn secrets_in_use(store: &Store) -> BTreeSet<SecretName> {
-    let (models, mut names) = (tree(store), BTreeSet::new());
+    let models = tree(store);
+    let mut names = BTreeSet::new();
     for (_, record) in models.scan_versioned("").flatten() {
         names.extend(record.value.key_reference());
         names.extend(record.value.headers.values().flat_map(SecretTemplate::secrets));

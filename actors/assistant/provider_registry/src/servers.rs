@@ -331,7 +331,8 @@ impl GetError {
 
     /// Why the models of an endpoint cannot be listed.
     fn explained(self, service: Service<'_>) -> LanguageModelError {
-        let (url, has_key) = (service.base_url.to_string(), service.has_credentials());
+        let url = service.base_url.to_string();
+        let has_key = service.has_credentials();
         let detail = match self {
             Self::Unreachable(detail) => return LanguageModelError::Unreachable { url, detail },
             Self::SignIn(text) => return LanguageModelError::Endpoint(text),

@@ -101,9 +101,11 @@ fn setup_of(key: &str, record: &LanguageModelRecord) -> ModelSetup {
     ModelSetup {
         url: record.url.clone(),
         model: record.name.as_ref().map(|_| record.model.clone()),
-        api_key_secret: SecretName::new(record.secret(key))
-            .ok()
-            .filter(|_| record.has_key),
+        api_key_secret: if record.has_key {
+            SecretName::new(record.secret(key)).ok()
+        } else {
+            None
+        },
         headers: record
             .headers
             .iter()

@@ -24,8 +24,10 @@ impl LanguageModelHandle {
 
     /// The list, and a batch that is written only while the list is unchanged.
     fn guarded_list(&self) -> Result<(ModelList, RecordBatch), StoreError> {
-        let (models, settings) = (tree(&self.parts.store), settings_tree(&self.parts.store));
-        let (mut list, mut batch) = (ModelList::default(), RecordBatch::default());
+        let models = tree(&self.parts.store);
+        let settings = settings_tree(&self.parts.store);
+        let mut list = ModelList::default();
+        let mut batch = RecordBatch::default();
         for found in models.scan_versioned("") {
             let (key, record) = found?;
             models.guard_into(&mut batch, &key, Some(record.version));
@@ -111,10 +113,11 @@ impl LanguageModelHandle {
             .vault
             .resolve_for(&template, SECRET_USER, deadline)
             .await?;
-        match tree(&self.parts.store).get(key)?.as_ref() == Some(record) {
-            true => Ok(api_key),
+        if tree(&self.parts.store).get(key)?.as_ref() == Some(record) {
+            Ok(api_key)
+        } else {
             // The secret may belong to another endpoint by now.
-            false => Err(LanguageModelError::Replaced),
+            Err(LanguageModelError::Replaced)
         }
     }
 }

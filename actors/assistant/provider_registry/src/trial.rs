@@ -96,12 +96,13 @@ async fn call_tool(
         let city = call.arguments.get("city").and_then(|city| city.as_str());
         call.name == "get_weather" && city.is_some_and(|city| city.to_lowercase().contains("paris"))
     });
-    match has_called {
-        true => Ok((began.elapsed(), reply)),
-        false => Err(LanguageModelError::NoToolCall {
+    if has_called {
+        Ok((began.elapsed(), reply))
+    } else {
+        Err(LanguageModelError::NoToolCall {
             model: client.model().to_owned(),
             detail: String::new(),
-        }),
+        })
     }
 }
 
@@ -122,9 +123,10 @@ async fn explained(error: EndpointError, settings: &EndpointSettings) -> Languag
     let says = |words: &[&str]| words.iter().any(|words| said.contains(words));
     let service = settings.service();
     if matches!(status, 401 | 403) || says(&["api key not valid", "invalid api key"]) {
-        return match service.has_credentials() {
-            true => LanguageModelError::KeyRejected { url, detail },
-            false => LanguageModelError::KeyNeeded { url },
+        return if service.has_credentials() {
+            LanguageModelError::KeyRejected { url, detail }
+        } else {
+            LanguageModelError::KeyNeeded { url }
         };
     }
     if matches!(status, 402 | 429) {

@@ -64,7 +64,8 @@ impl Attempt {
             if lessons.drops_pictures {
                 attempt.pictures_from = place;
             }
-            (attempt.lessons.habits, attempt.lessons.refused) = (lessons.habits, lessons.refused);
+            attempt.lessons.habits = lessons.habits;
+            attempt.lessons.refused = lessons.refused;
         }
         attempt.offer_accepted(request);
         attempt
@@ -140,7 +141,8 @@ impl Attempt {
         if sent.iter().all(|message| message.native().is_none()) {
             return false;
         }
-        (self.reasoning_from, self.lessons.drops_reasoning) = (request.messages.len(), true);
+        self.reasoning_from = request.messages.len();
+        self.lessons.drops_reasoning = true;
         true
     }
 
@@ -149,7 +151,8 @@ impl Attempt {
         if sent.iter().all(|message| message.picture().is_none()) {
             return false;
         }
-        (self.pictures_from, self.lessons.drops_pictures) = (request.messages.len(), true);
+        self.pictures_from = request.messages.len();
+        self.lessons.drops_pictures = true;
         true
     }
 

@@ -113,11 +113,12 @@ fn add_user(messages: &mut Vec<Value>, content: &Content<'_>, habits: Habits) {
         let url = format!("data:{};base64,{}", picture.media_type, picture.data);
         json!({"type": "image_url", "image_url": {"url": url}})
     });
-    let content: Value = match content.pictures.is_empty() {
-        true => json!(content.text),
-        false => std::iter::once(json!({"type": "text", "text": content.text}))
+    let content: Value = if content.pictures.is_empty() {
+        json!(content.text)
+    } else {
+        std::iter::once(json!({"type": "text", "text": content.text}))
             .chain(pictures)
-            .collect(),
+            .collect()
     };
     messages.push(json!({"role": "user", "content": content}));
 }
@@ -182,9 +183,10 @@ async fn read_stream(response: reqwest::Response, listener: &mut Listener<'_>) -
         }
     }
     // Some servers end without the last word; then the reason for the end is what shows that it is whole.
-    match listener.assembly.has_ended() {
-        true => Ok(()),
-        false => Err(EndpointError::Interrupted),
+    if listener.assembly.has_ended() {
+        Ok(())
+    } else {
+        Err(EndpointError::Interrupted)
     }
 }
 

@@ -110,7 +110,8 @@ pub fn limit_in(refusal: &str, text_bytes: usize) -> Option<Limit> {
 /// The limit, if no pause would make room for a request that was refused with HTTP 429.
 pub fn rate_limit_in(refusal: &str) -> Option<Limit> {
     let found = ABOVE_RATE.as_ref()?.captures(refusal)?;
-    let (limit, requested) = (found[1].parse::<u32>().ok()?, found[2].parse::<u32>().ok()?);
+    let limit = found[1].parse::<u32>().ok()?;
+    let requested = found[2].parse::<u32>().ok()?;
     (TOKENS_MIN..requested)
         .contains(&limit)
         .then_some(Limit::Stated(limit))
@@ -175,7 +176,8 @@ mod tests {
 
     #[test]
     fn a_guess_expires_and_a_stated_limit_stays() {
-        let (mut known, now) = (KnownContext::default(), Instant::now());
+        let mut known = KnownContext::default();
+        let now = Instant::now();
         known.learn(Limit::Stated(8_192), now);
         known.learn(Limit::Guessed(2_000), now);
         assert_eq!(known.tokens(now), Some(2_000));

@@ -77,7 +77,8 @@ impl<'a> Dialogue<'a> {
             steps: Vec::new(),
             tools: tools.map(|tool| tool.declared(attempt.habits())).collect(),
         };
-        let (mut ids, mut end) = (HashSet::new(), 0);
+        let mut ids = HashSet::new();
+        let mut end = 0;
         for group in request.messages.chunk_by(|_, next| next.picture().is_some()) {
             let place = end;
             end += group.len();
@@ -108,7 +109,9 @@ impl<'a> Dialogue<'a> {
                     let result = content(said(text).unwrap_or(EMPTY_RESULT));
                     match dialogue.awaiting(call_id) {
                         Some(call) => {
-                            (call.result, call.is_error, call.awaited) = (result, *is_error, None);
+                            call.result = result;
+                            call.is_error = *is_error;
+                            call.awaited = None;
                             continue;
                         }
                         None => result,
@@ -164,9 +167,10 @@ fn parts_of(native: Option<&NativeReply>, origin: &str, with_reasoning: bool) ->
         return Parts::default();
     };
     let parts = Parts::deserialize(&native.parts).unwrap_or_default();
-    match with_reasoning {
-        true => parts,
-        false => parts.without_reasoning(),
+    if with_reasoning {
+        parts
+    } else {
+        parts.without_reasoning()
     }
 }
 
@@ -206,9 +210,10 @@ impl<'a> Reply<'a> {
             let has_native_id = parts.ids.contains(&call.id) && !ids.contains(&call.id);
             // Nine letters and digits, which every endpoint accepts.
             let mut made_up = (ids.len()..).map(|number| format!("call{number:05}"));
-            let id = match has_native_id {
-                true => call.id.clone(),
-                false => made_up.find(|id| !ids.contains(id)).unwrap_or_default(),
+            let id = if has_native_id {
+                call.id.clone()
+            } else {
+                made_up.find(|id| !ids.contains(id)).unwrap_or_default()
             };
             ids.insert(id.clone());
             let signature = parts.signatures.remove(&call.id);
@@ -231,7 +236,8 @@ impl<'a> Reply<'a> {
     /// The pictures of the results, as a person's message, for APIs whose results are text.
     pub fn pictures_of_results(&self) -> Option<Content<'a>> {
         let shown = self.calls.iter().filter(|call| !call.result.pictures.is_empty());
-        let (mut sources, mut pictures) = (Vec::new(), Vec::new());
+        let mut sources = Vec::new();
+        let mut pictures = Vec::new();
         for call in shown {
             sources.push(format!("{} from {}", call.result.pictures.len(), call.name));
             pictures.extend(call.result.pictures.iter().copied());

@@ -139,7 +139,8 @@ impl EndpointError {
         if let Self::Status { detail, body, .. } = &mut self
             && key.len() >= KEY_BYTES_MIN
         {
-            (*detail, *body) = (detail.replace(key, "…"), body.replace(key, "…"));
+            *detail = detail.replace(key, "…");
+            *body = body.replace(key, "…");
         }
         self
     }
@@ -280,9 +281,10 @@ impl EndpointError {
     /// The places of the functions that a refusal names, by their names or by their places.
     pub(super) fn refused_functions(&self, sent: &[&FunctionTool]) -> Vec<usize> {
         let said = self.refusal().unwrap_or_default();
-        let starts: &[&str] = match said.contains("function_declarations[") {
-            true => &["function_declarations["],
-            false => &["tools[", "tools."],
+        let starts: &[&str] = if said.contains("function_declarations[") {
+            &["function_declarations["]
+        } else {
+            &["tools[", "tools."]
         };
         let is_named = |(place, tool): (usize, &&FunctionTool)| {
             let name = accepted_name(&tool.name);

@@ -312,10 +312,14 @@ impl ChatClient {
         spent: &mut TokenUsage,
         deadline: Deadline,
     ) -> Result<ChatReply, EndpointError> {
-        let (began, api) = (Instant::now(), self.settings.service().api);
-        let (mut retries, mut changes, mut has_told) = (0, 0, false);
+        let began = Instant::now();
+        let api = self.settings.service().api;
+        let mut retries = 0;
+        let mut changes = 0;
+        let mut has_told = false;
         let mut attempt = Attempt::first(request, &self.origin, self.settings.takes_json_schema());
-        let (mut settings, mut has_renewed) = (self.settings.clone(), false);
+        let mut settings = self.settings.clone();
+        let mut has_renewed = false;
         let error = loop {
             if attempt.offered.is_empty() && !request.tools.is_empty() {
                 break EndpointError::NoFunction;
@@ -438,7 +442,7 @@ impl ChatClient {
         *self.outage.lock() = None;
         // Only local servers drop a part without a word.
         let may_cut = self.settings.service().api == ModelApi::ChatCompletions;
-        if let Some(tokens) = context::cut_at(reply.usage, text_bytes).filter(|_| may_cut) {
+        if may_cut && let Some(tokens) = context::cut_at(reply.usage, text_bytes) {
             let model = self.model();
             tracing::warn!(
                 model,

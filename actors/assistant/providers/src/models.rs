@@ -31,9 +31,10 @@ impl NotConnected {
         let known: Vec<&str> = known.collect();
         Self {
             name: troupe_protocol::text::shortened(name, NAME_BYTES_MAX),
-            known: match known.is_empty() {
-                true => "none".to_owned(),
-                false => known.join(", "),
+            known: if known.is_empty() {
+                "none".to_owned()
+            } else {
+                known.join(", ")
             },
         }
     }

@@ -169,9 +169,10 @@ impl FunctionTool {
             text if habits.short_descriptions => text.chars().take(SHORT_DESCRIPTION_CHARS_MAX).collect(),
             text => text.to_owned(),
         };
-        let parameters = match habits.simple_schemas || !parameters::is_plain_object(&self.parameters) {
-            true => parameters::accepted_everywhere(&self.parameters, habits.free_objects),
-            false => Some(self.parameters.clone()),
+        let parameters = if habits.simple_schemas || !parameters::is_plain_object(&self.parameters) {
+            parameters::accepted_everywhere(&self.parameters, habits.free_objects)
+        } else {
+            Some(self.parameters.clone())
         };
         Declaration {
             name,

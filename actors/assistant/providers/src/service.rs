@@ -84,7 +84,9 @@ impl<'a> Service<'a> {
         let mut base = self.base_url.clone();
         // Gemini's own API is directly above its OpenAI-compatible endpoint, so one base URL serves both.
         let above = self.base_url.path().trim_end_matches('/').strip_suffix("/openai");
-        if let Some(above) = above.filter(|_| self.api == ModelApi::Gemini) {
+        if self.api == ModelApi::Gemini
+            && let Some(above) = above
+        {
             base.set_path(above);
         }
         below(&base, path)

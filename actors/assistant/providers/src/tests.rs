@@ -264,7 +264,8 @@ async fn a_failure_is_known_until_a_request_succeeds() {
     assert_eq!(client.outage(), None);
     assert!(complete(&client).await.0.is_err());
     client.checked(None);
-    let (status, detail) = (402, "no credit".to_owned());
+    let status = 402;
+    let detail = "no credit".to_owned();
     assert_eq!(client.outage(), Some(Outage::Refused { status, detail }));
 }
 

@@ -71,9 +71,10 @@ impl Spoken {
                         return said;
                     } else {
                         said.text = text;
-                        self.state = match self.has_thought {
-                            true => State::Answering,
-                            false => State::Speaking(String::new()),
+                        self.state = if self.has_thought {
+                            State::Answering
+                        } else {
+                            State::Speaking(String::new())
                         };
                     }
                 }
@@ -134,7 +135,8 @@ mod tests {
 
     /// The answer, and the text that was handed on before the answer began.
     fn heard(mut spoken: Spoken, text: &str, length: usize) -> (String, String) {
-        let (mut answer, mut before) = (String::new(), String::new());
+        let mut answer = String::new();
+        let mut before = String::new();
         let characters: Vec<char> = text.chars().collect();
         for piece in characters.chunks(length).map(String::from_iter) {
             let said = spoken.take(&piece);

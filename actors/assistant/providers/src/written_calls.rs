@@ -82,9 +82,10 @@ pub(super) fn read(text: &str, is_whole: bool, request: &ChatRequest) -> Option<
     let is_known = |name: &str| request.function(name).is_some();
     // In the middle of an answer it may be an example.
     let is_call = is_whole && MARKS.iter().any(|mark| text.starts_with(*mark));
-    let found: Vec<(String, Arguments)> = match text.contains(FUNCTION) {
-        true => tagged(text).collect(),
-        false => in_json(text, request),
+    let found: Vec<(String, Arguments)> = if text.contains(FUNCTION) {
+        tagged(text).collect()
+    } else {
+        in_json(text, request)
     };
     let calls = found.into_iter().filter(|(name, _)| is_call || is_known(name));
     // One more shows that there are too many.
@@ -120,7 +121,9 @@ fn tagged(text: &str) -> impl Iterator<Item = (String, Arguments)> {
 
 /// Objects with name and arguments, or with the arguments alone after a function's name.
 fn in_json(text: &str, request: &ChatRequest) -> Vec<(String, Arguments)> {
-    let (mut calls, mut at, mut read) = (Vec::new(), 0, 0);
+    let mut calls = Vec::new();
+    let mut at = 0;
+    let mut read = 0;
     for _ in 0..OBJECTS_MAX {
         let Some(start) = text[at..].find('{').map(|found| at + found) else {
             break;
@@ -133,7 +136,8 @@ fn in_json(text: &str, request: &ChatRequest) -> Vec<(String, Arguments)> {
             .and_then(|object| call_of(object, &text[read..start], request));
         if call.is_some() || object.as_ref().is_some_and(is_definition) {
             calls.extend(call);
-            (at, read) = (end, end);
+            at = end;
+            read = end;
         } else {
             // A call may be within, or whole where the object around it is not.
             at = start + 1;

@@ -58,12 +58,14 @@ fn pdf(pages: usize) -> Outcome<Vec<u8>> {
             content.len() + 2
         ));
     }
-    let (mut file, mut places) = ("%PDF-1.4\n".to_owned(), String::new());
+    let mut file = "%PDF-1.4\n".to_owned();
+    let mut places = String::new();
     for (number, object) in (1..).zip(&objects) {
         writeln!(places, "{:010} 00000 n ", file.len())?;
         writeln!(file, "{number} 0 obj\n{object}\nendobj")?;
     }
-    let (table, size) = (file.len(), objects.len() + 1);
+    let table = file.len();
+    let size = objects.len() + 1;
     write!(file, "xref\n0 {size}\n0000000000 65535 f \n{places}")?;
     writeln!(
         file,
@@ -117,7 +119,8 @@ fn measure(pages: usize) -> Outcome<(f64, Option<f64>)> {
 }
 
 fn main() -> Outcome<()> {
-    let ((short, _), (long, poppler)) = (measure(300)?, measure(3000)?);
+    let (short, _) = measure(300)?;
+    let (long, poppler) = measure(3000)?;
     println!(
         "3000 pages take {:.1} times as long as 300 (goal: at most 12)",
         long / short

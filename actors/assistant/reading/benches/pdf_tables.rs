@@ -69,7 +69,8 @@ fn is_figure(text: &str) -> bool {
 fn true_tables(path: &Path) -> Outcome<Vec<Vec<Cell>>> {
     let xml = String::from_utf8_lossy(&std::fs::read(path)?).into_owned();
     let mut reader = quick_xml::Reader::from_str(&xml);
-    let (mut tables, mut shift) = (Vec::<Vec<Cell>>::new(), (0, 0));
+    let mut tables = Vec::<Vec<Cell>>::new();
+    let mut shift = (0, 0);
     loop {
         let tag = match reader.read_event()? {
             Event::Start(tag) => tag,
@@ -145,7 +146,8 @@ fn read_rows(path: &Path) -> Outcome<Vec<Row>> {
         }
         Ok(())
     })?;
-    let (database, mut read) = (Database::of(&text)?, Vec::new());
+    let database = Database::of(&text)?;
+    let mut read = Vec::new();
     for block in blocks(&text, 0..text.len(), true) {
         let Block::Table { names, rows, .. } = block else {
             continue;
@@ -254,12 +256,16 @@ fn main() -> Outcome<()> {
         println!("SKIPPED: ICDAR_FOLDER is not set");
         return Ok(());
     };
-    let (mut files, mut all, mut tables, mut right) = (Vec::new(), [[0; 2]; 5], 0, 0);
+    let mut files = Vec::new();
+    let mut all = [[0; 2]; 5];
+    let mut tables = 0;
+    let mut right = 0;
     pdfs(Path::new(&folder), &mut files)?;
     files.sort();
     for file in &files {
         let name = file.file_stem().unwrap_or_default().to_string_lossy();
-        let (read, mut taken) = (read_rows(file)?, HashSet::new());
+        let read = read_rows(file)?;
+        let mut taken = HashSet::new();
         for (number, mut table) in (1..).zip(true_tables(&file.with_file_name(format!("{name}-str.xml")))?) {
             table.retain(|cell| !cell.text.is_empty());
             table.sort_by_key(|cell| (cell.rows.0, cell.columns.0));

@@ -76,7 +76,8 @@ impl Archive {
 
     /// The text in a file of XML, by paragraphs (`p`).
     pub fn paragraphs(&mut self, path: &str) -> Result<Vec<String>, ReadError> {
-        let (mut paragraphs, mut is_text) = (vec![String::new()], false);
+        let mut paragraphs = vec![String::new()];
+        let mut is_text = false;
         self.visit(path, |node| {
             match node {
                 Node::Start("t", _) => is_text = true,
@@ -217,9 +218,10 @@ fn resolved(reference: &BytesRef<'_>) -> String {
 /// A path as seen from a folder.
 fn resolved_path(folder: &str, target: &str) -> String {
     let target = target.replace('\\', "/");
-    let mut path: Vec<&str> = match target.starts_with('/') {
-        true => Vec::new(),
-        false => folder.split('/').filter(|part| !part.is_empty()).collect(),
+    let mut path: Vec<&str> = if target.starts_with('/') {
+        Vec::new()
+    } else {
+        folder.split('/').filter(|part| !part.is_empty()).collect()
     };
     for part in target.split('/') {
         match part {

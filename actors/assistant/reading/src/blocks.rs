@@ -60,7 +60,8 @@ pub fn note(mark: &str, text: &str) -> Block {
 
 /// Blocks in one line, as a cell or a footnote has them. Tables and charts that need lines of their own go `behind`.
 pub fn in_line(blocks: Vec<Block>, behind: &mut Vec<Block>) -> String {
-    let (mut texts, mut notes) = (Vec::new(), String::new());
+    let mut texts = Vec::new();
+    let mut notes = String::new();
     for block in blocks {
         match block {
             Block::Paragraph(text) | Block::Heading(_, text) | Block::Item(_, text) => texts.push(text),
@@ -146,9 +147,11 @@ impl Writer {
     }
 
     pub fn row(&mut self, row: Row) {
-        let (mut above, mut cells) = (std::mem::take(&mut self.above).into_iter(), Vec::new());
+        let mut above = std::mem::take(&mut self.above).into_iter();
+        let mut cells = Vec::new();
         for cell in row {
-            let (continues, above) = (cell.contains(&Block::Above), above.next());
+            let continues = cell.contains(&Block::Above);
+            let above = above.next();
             let own = in_line(cell, &mut self.behind);
             // A name holds for each of its rows, while an amount counts once.
             let is_name = |above: &String| above.len() <= REPEATED_BYTES_MAX && !is_value(&value_of(above));
@@ -168,7 +171,8 @@ impl Writer {
 
     pub fn end_table(&mut self) {
         let rest = std::mem::take(&mut self.rows).finish();
-        (self.is_in_list, self.above) = (false, Vec::new());
+        self.is_in_list = false;
+        self.above = Vec::new();
         self.write(rest.trim_matches('\n'));
         if !self.text.is_empty() && !self.text.ends_with("\n\n") {
             self.text.push('\n');

@@ -52,9 +52,10 @@ impl Comment {
 
     /// As it stands in a list, whose title says that these are comments.
     fn in_list(&self) -> String {
-        match self.about().is_empty() {
-            true => self.text.clone(),
-            false => self.in_text(),
+        if self.about().is_empty() {
+            self.text.clone()
+        } else {
+            self.in_text()
         }
     }
 
@@ -83,10 +84,12 @@ impl Comment {
     fn finished(mut self) -> Option<Self> {
         self.author = one_line(&self.author);
         let text = one_line(&self.text);
-        let behind_name = text
-            .strip_prefix(self.author.as_str())
-            .and_then(|rest| rest.strip_prefix(':'))
-            .filter(|_| !self.author.is_empty());
+        let behind_name = if !self.author.is_empty() {
+            text.strip_prefix(self.author.as_str())
+                .and_then(|rest| rest.strip_prefix(':'))
+        } else {
+            None
+        };
         self.text = behind_name.unwrap_or(&text).trim().to_owned();
         (!self.text.is_empty()).then_some(self)
     }
@@ -102,9 +105,10 @@ fn shown_date(date: &str) -> Option<String> {
 
 /// Words as the place of a comment: `“12 € per night”`. Empty without words.
 pub fn quoted(words: &str) -> String {
-    match words.is_empty() {
-        true => String::new(),
-        false => format!("“{}”", shortened_between_words(words, QUOTED_CHARS_MAX)),
+    if words.is_empty() {
+        String::new()
+    } else {
+        format!("“{}”", shortened_between_words(words, QUOTED_CHARS_MAX))
     }
 }
 

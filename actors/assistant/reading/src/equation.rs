@@ -32,12 +32,13 @@ impl Equation {
 
     /// Begins an element, whose name is without its prefix.
     pub fn start(&mut self, name: &str) {
-        match self.open.len() < DEPTH_MAX {
-            true => self.open.push(Element {
+        if self.open.len() < DEPTH_MAX {
+            self.open.push(Element {
                 name: name.to_owned(),
                 ..Element::default()
-            }),
-            false => self.too_deep += 1,
+            })
+        } else {
+            self.too_deep += 1
         }
     }
 
@@ -134,7 +135,8 @@ impl Element {
 
     /// The parts side by side. Two numbers stay two, and nothing joins a denominator or an index.
     fn row(&self) -> String {
-        let (mut row, mut before) = (String::new(), "");
+        let mut row = String::new();
+        let mut before = "";
         for (name, text) in self.parts.iter().filter(|(_, text)| !text.is_empty()) {
             let is_run = |name: &str| matches!(name, "r" | "t" | "");
             let are_numbers = row.ends_with(char::is_numeric)
@@ -162,22 +164,24 @@ fn grouped(term: &str) -> String {
         .chars()
         .all(|letter| letter.is_alphanumeric() && !letter.is_ascii_digit());
     let inner = term.strip_prefix('(').and_then(|term| term.strip_suffix(')'));
-    match is_number || is_name || term.chars().count() == 1 || inner.is_some_and(|inner| !inner.contains(')'))
-    {
-        true => term.to_owned(),
-        false => format!("({term})"),
+    if is_number || is_name || term.chars().count() == 1 || inner.is_some_and(|inner| !inner.contains(')')) {
+        term.to_owned()
+    } else {
+        format!("({term})")
     }
 }
 
 /// A term with its index and its exponent: `x₁²`, `x_i^(n+1)`.
 fn scripted(base: &str, below: &str, above: &str) -> String {
-    let below = match below.chars().all(|letter| letter.is_ascii_digit()) {
-        true => lowered(below),
-        false => format!("_{}", grouped(below)),
+    let below = if below.chars().all(|letter| letter.is_ascii_digit()) {
+        lowered(below)
+    } else {
+        format!("_{}", grouped(below))
     };
-    let above = match raised(above).chars().all(is_raised) {
-        true => raised(above),
-        false => format!("^{}", grouped(above)),
+    let above = if raised(above).chars().all(is_raised) {
+        raised(above)
+    } else {
+        format!("^{}", grouped(above))
     };
     format!("{base}{below}{above}")
 }

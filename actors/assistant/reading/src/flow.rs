@@ -220,7 +220,8 @@ impl Flow {
         let mut spanned: Vec<usize> = Vec::new();
         let mut writer = Writer::default();
         for row in rows {
-            let (mut cells, mut row) = (Vec::new(), row.into_iter());
+            let mut cells = Vec::new();
+            let mut row = row.into_iter();
             loop {
                 while let Some(rows) = spanned
                     .get_mut(cells.len())
@@ -280,7 +281,8 @@ impl Flow {
 #[cfg(test)]
 #[allow(clippy::unwrap_used)]
 pub fn collected(read: impl FnOnce(&mut Sink<'_>) -> Result<(), ReadError>) -> (String, Vec<String>) {
-    let (mut text, mut unread) = (String::new(), Vec::new());
+    let mut text = String::new();
+    let mut unread = Vec::new();
     read(&mut |part| {
         match part {
             Part::Text(words) => text.push_str(&words),

@@ -67,9 +67,10 @@ impl Frame {
     pub fn length(head: &[u8; HEAD_BYTES]) -> io::Result<usize> {
         let [_, length @ ..] = head;
         let length = u32::from_le_bytes(*length) as usize;
-        match length <= FRAME_BYTES_MAX {
-            true => Ok(length),
-            false => Err(invalid("a frame is too long")),
+        if length <= FRAME_BYTES_MAX {
+            Ok(length)
+        } else {
+            Err(invalid("a frame is too long"))
         }
     }
 

@@ -132,9 +132,10 @@ pub fn read(kind: Kind, charset: Option<&str>, file: Vec<u8>, sink: &mut Sink<'_
 
 /// Says how many pages follow. `noun` is what the format calls them.
 fn announce(pages: usize, noun: &str, sink: &mut Sink<'_>) -> Result<(), ReadError> {
-    match pages > PAGES_MAX {
-        true => Err(ReadError::TooLarge(format!("{PAGES_MAX} {noun}"))),
-        false => sink(Part::Pages(pages as u32)),
+    if pages > PAGES_MAX {
+        Err(ReadError::TooLarge(format!("{PAGES_MAX} {noun}")))
+    } else {
+        sink(Part::Pages(pages as u32))
     }
 }
 

@@ -115,12 +115,12 @@ fn declared<'a>(part: &'a MessagePart<'_>) -> Option<&'a str> {
 fn decoded<'a>(mail: &Message<'_>, part: &MessagePart<'_>, said: &'a str) -> Cow<'a, str> {
     let is_clear =
         said.is_ascii() || (declared(part).is_some() && !said.contains(char::REPLACEMENT_CHARACTER));
-    match original(mail, part).filter(|_| !is_clear) {
-        Some(bytes) => {
+    match original(mail, part) {
+        Some(bytes) if !is_clear => {
             let encoding = declared(part).and_then(|label| charset::credible(&bytes, label));
             Cow::Owned(charset::decoded(&bytes, encoding))
         }
-        None => Cow::Borrowed(said),
+        _ => Cow::Borrowed(said),
     }
 }
 

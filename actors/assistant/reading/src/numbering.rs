@@ -43,9 +43,10 @@ pub fn written(number: i64, one: &str) -> String {
         ("01", _) => return format!("{number:02}"),
         _ => return number.to_string(),
     }
-    match one.starts_with(char::is_uppercase) {
-        true => text.to_uppercase(),
-        false => text,
+    if one.starts_with(char::is_uppercase) {
+        text.to_uppercase()
+    } else {
+        text
     }
 }
 

@@ -61,14 +61,18 @@ fn tiff_pages(file: &[u8]) -> Vec<[u8; 4]> {
     };
     let short_at = |at: usize| file.get(at..)?.first_chunk::<2>().map(|bytes| short(*bytes));
     let long_at = |at: usize| file.get(at..)?.first_chunk::<4>().copied();
-    let (mut pages, mut next) = (Vec::new(), long_at(4));
+    let mut pages = Vec::new();
+    let mut next = long_at(4);
     // Damaged files may contain cycles.
     for _ in 0..PAGES_MAX {
         let Some(page) = next.filter(|page| !pages.contains(page)) else {
             break;
         };
         let begin = long(page) as usize;
-        let Some(entries) = short_at(begin).filter(|_| begin > 0) else {
+        if begin <= 0 {
+            break;
+        }
+        let Some(entries) = short_at(begin) else {
             break;
         };
         let entry = |number: usize| begin + 2 + 12 * number;

@@ -31,9 +31,10 @@ pub struct Font {
 impl Font {
     /// As [`push_run`], with lowered digits as characters of their own.
     pub fn push(self, text: &mut String, run: &str) {
-        match self.is_lowered {
-            true => push_run(text, &lowered(run), self.look),
-            false => push_run(text, run, self.look),
+        if self.is_lowered {
+            push_run(text, &lowered(run), self.look)
+        } else {
+            push_run(text, run, self.look)
         }
     }
 }
@@ -121,15 +122,19 @@ pub fn lowered(run: &str) -> String {
 
 fn push_struck(text: &mut String, run: &str) {
     let words = run.trim();
-    let Some((before, behind)) = run.split_once(words).filter(|_| !words.is_empty()) else {
+    let Some((before, behind)) = run.split_once(words) else {
         return text.push_str(run);
     };
+    if words.is_empty() {
+        return text.push_str(run);
+    }
     text.push_str(before);
     // Programs split a struck passage into runs wherever they like.
     let end = text.trim_end_matches(' ').len();
-    match text[..end].ends_with(STRUCK) {
-        true => text.replace_range(end - STRUCK.len()..end, ""),
-        false => text.push_str(STRUCK),
+    if text[..end].ends_with(STRUCK) {
+        text.replace_range(end - STRUCK.len()..end, "")
+    } else {
+        text.push_str(STRUCK)
     }
     text.extend([words, STRUCK, behind]);
 }
@@ -139,7 +144,8 @@ pub fn without_struck(text: &str) -> Cow<'_, str> {
     if !text.contains(STRUCK) {
         return Cow::Borrowed(text);
     }
-    let (mut kept, mut rest) = (String::new(), text);
+    let mut kept = String::new();
+    let mut rest = text;
     while let Some((before, begun)) = rest.split_once(STRUCK) {
         kept.push_str(before);
         let is_struck = |words: &str| !words.is_empty() && words.trim() == words && !words.contains('\n');

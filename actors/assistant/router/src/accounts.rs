@@ -116,7 +116,8 @@ impl PersonalIndex {
         let deadline = Deadline::within(EMBEDDED_WITHIN);
         let sources = context.mailbox.ask(RouterMessage::Sources, deadline).await;
         let (mut catalog, shared_vectors) = sources.ok()?;
-        let (mut vectors, mut missing) = (Vectors::new(), Vec::new());
+        let mut vectors = Vectors::new();
+        let mut missing = Vec::new();
         for server in &servers {
             let texts = server.tools.iter().map(|tool| tool.text_to_embed());
             for text in texts.chain([server.text_to_embed()]) {

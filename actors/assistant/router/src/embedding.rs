@@ -37,7 +37,8 @@ impl<HandOver: FnMut(Embedded) -> BoxFuture<'static, ()>> Embedding<HandOver> {
     /// found by their words.
     pub async fn run(mut self, catalog: Catalog, vectors: Arc<Vectors>) {
         let share = self.kept.as_ref().map_or(WorkShare::WHOLE, |kept| (kept.share)());
-        let (of_lookup, vectors_max) = (self.kept.clone(), catalog.vectors_max());
+        let of_lookup = self.kept.clone();
+        let vectors_max = catalog.vectors_max();
         // Thousands of records and texts: not on the threads that everything else runs on.
         let looked_up = blocking(move || look_up(&catalog, &vectors, of_lookup.as_ref()));
         let Ok(LookedUp {
@@ -193,7 +194,8 @@ mod tests {
         let mut embedding = embedding(&store, &given);
         let kept = embedding.kept.clone().unwrap().vectors;
         let texts = vec![text("a"), text("b")];
-        let (a, b) = (texts[0].0, texts[1].0);
+        let a = texts[0].0;
+        let b = texts[1].0;
         let other_node = async {
             for hash in [a, b] {
                 kept.put(&[(hash, QuantizedVector::of(&[0.6, 0.8]))])

@@ -234,7 +234,8 @@ impl Router {
                     }
                 }
                 Effect::ReadTools { server, failures } => {
-                    let (servers, reads) = (Arc::clone(&self.services.servers), Arc::clone(&self.reads));
+                    let servers = Arc::clone(&self.services.servers);
+                    let reads = Arc::clone(&self.reads);
                     work(ctx, "read tools", async move {
                         if let Some(retries) = failures.checked_sub(1) {
                             tokio::time::sleep(READ_BACKOFF.pause(retries, fastrand::f64())).await;

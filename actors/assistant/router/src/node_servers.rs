@@ -101,7 +101,8 @@ impl ToolSource for NodeServers {
         principal: &'a Principal,
         deadline: Deadline,
     ) -> BoxFuture<'a, Vec<AccountTools>> {
-        let (registered, upstreams) = (self.registry.view(), &self.upstreams);
+        let registered = self.registry.view();
+        let upstreams = &self.upstreams;
         let personal = registered.enabled().filter(|entry| {
             entry.operation.accounts == Accounts::Personal
                 && upstreams
@@ -109,7 +110,8 @@ impl ToolSource for NodeServers {
                     .allows(principal, entry.name.as_str(), &Action::Anything)
         });
         let lists = join_all(personal.map(|entry| {
-            let (server, description) = (entry.name.clone(), entry.manifest.description.clone());
+            let server = entry.name.clone();
+            let description = entry.manifest.description.clone();
             async move {
                 let listed = upstreams.list_of_account(&server, principal, ListKind::Tools, deadline);
                 let tools = listed.await.transpose()?.ok();

@@ -148,7 +148,8 @@ async fn the_index_follows_the_servers() {
 
 #[tokio::test]
 async fn stored_tools_of_a_server_with_personal_accounts_are_not_shown() {
-    let (system, folder) = (System::new(SystemConfig::default()), tempfile::tempdir().unwrap());
+    let system = System::new(SystemConfig::default());
+    let folder = tempfile::tempdir().unwrap();
     let store = Store::open(folder.path()).unwrap();
     let embedder = Embedder::start(OwnModel::English, Vec::new());
     let kept = RouterStorage::new(

@@ -124,9 +124,10 @@ impl Report {
                 Err(reason) => format!("{call}: failed: {}", shortened(reason, LISTED_CHARS_MAX)),
             };
             if outcome.result.is_err() {
-                let doubt = match outcome.may_have_changed {
-                    true => " (it may have changed something)",
-                    false => "",
+                let doubt = if outcome.may_have_changed {
+                    " (it may have changed something)"
+                } else {
+                    ""
                 };
                 self.failures.push(format!("{line}{doubt}"));
             }

@@ -127,7 +127,8 @@ impl CallWithForms<'_> {
     /// The parameters of the next round, or why there is none.
     async fn with_replies(&self, params: &RawValue, result: &RawValue) -> Result<Box<RawValue>, String> {
         let requests = edit::member(result, "inputRequests").map(requests_of);
-        let (requests, mut answers) = (requests.unwrap_or_default(), Vec::new());
+        let requests = requests.unwrap_or_default();
+        let mut answers = Vec::new();
         for (key, request) in &requests {
             answers.push((key.as_str(), self.ask(request.method(), request.params()).await?));
         }

@@ -167,9 +167,10 @@ impl ToolCaller for UpstreamsHandle {
             let meta = json!({ PROGRESS_TOKEN: 1 });
             let params = to_raw_value(&json!({ "name": tool, "arguments": arguments, "_meta": meta }))
                 .map_err(|error| CallFailure::not_done(Code::Internal, error.to_string()))?;
-            let source = match extras.is_further {
-                true => CallSource::ChatSearch,
-                false => self.source(),
+            let source = if extras.is_further {
+                CallSource::ChatSearch
+            } else {
+                self.source()
             };
             // A server is not started for callers without access to it.
             let request = CallContext::new(&source, principal, &name, method::TOOLS_CALL, Some(&params));
@@ -179,7 +180,8 @@ impl ToolCaller for UpstreamsHandle {
                 None => self.request_timeout(&name, method::TOOLS_CALL, Some(&params)),
             };
             let ready_by = deadline.earlier(Deadline::within(timeout.idle));
-            let (began, mut on_behalf_of) = (Instant::now(), OnBehalfOf::principal(principal));
+            let began = Instant::now();
+            let mut on_behalf_of = OnBehalfOf::principal(principal);
             let client = extras
                 .forms
                 .as_ref()
@@ -240,7 +242,10 @@ impl ToolCaller for UpstreamsHandle {
         principal: &Principal,
     ) -> bool {
         let params = to_raw_value(&json!({ "name": tool, "arguments": arguments }));
-        let (Ok(server), Ok(params)) = (ServerName::new(server), params) else {
+        let Ok(server) = ServerName::new(server) else {
+            return false;
+        };
+        let Ok(params) = params else {
             return false;
         };
         let source = self.source();

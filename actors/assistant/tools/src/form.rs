@@ -44,12 +44,14 @@ pub fn purpose(name: &str, description: &str) -> String {
         .unwrap_or_default()
         .trim()
         .trim_end_matches('.');
-    let text = match sentence.chars().any(char::is_alphabetic) {
-        true => sentence.to_owned(),
-        false => analysis::spaced(name).to_lowercase(),
+    let text = if sentence.chars().any(char::is_alphabetic) {
+        sentence.to_owned()
+    } else {
+        analysis::spaced(name).to_lowercase()
     };
     let mut letters = text.chars();
-    let (first, second) = (letters.next(), letters.next());
+    let first = letters.next();
+    let second = letters.next();
     let is_word = first.is_some_and(char::is_uppercase) && second.is_some_and(char::is_lowercase);
     let text = match (is_word, first) {
         (true, Some(first)) => first.to_lowercase().chain(text.chars().skip(1)).collect(),

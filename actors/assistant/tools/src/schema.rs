@@ -219,9 +219,10 @@ fn is_untyped(schema: &Value) -> bool {
 fn kind_by_name(name: &str) -> ValueKind {
     const NUMBERS: [&str; 7] = ["amount", "cost", "count", "limit", "price", "quantity", "total"];
     let name = analysis::spaced(name).to_lowercase();
-    match name.split(' ').any(|word| NUMBERS.contains(&word)) {
-        true => ValueKind::Number,
-        false => ValueKind::Text,
+    if name.split(' ').any(|word| NUMBERS.contains(&word)) {
+        ValueKind::Number
+    } else {
+        ValueKind::Text
     }
 }
 
@@ -290,7 +291,8 @@ mod tests {
     #[test]
     fn a_schema_is_compiled_once_and_a_broken_one_holds_nothing_against_anybody() {
         let schema = json!({"type": "object", "required": ["n"], "title": "compiled once"});
-        let (first, second) = (validator(&schema).unwrap(), validator(&schema).unwrap());
+        let first = validator(&schema).unwrap();
+        let second = validator(&schema).unwrap();
         assert!(Arc::ptr_eq(&first, &second));
         let broken = json!({"type": "no such type"});
         assert!(faults(&broken, &Map::new()).is_empty() && validator(&broken).is_none());

@@ -39,7 +39,7 @@ pub fn as_written<'q>(question: &'q str, text: &str) -> Cow<'q, str> {
             continue;
         };
         let is_open = word.chars().count() >= WORD_CHARS_MIN && !analysis::terms(word).is_empty();
-        let open = Some(word).filter(|_| is_open);
+        let open = if is_open { Some(word) } else { None };
         if let Some(other) = open.and_then(|word| other_spelling(word, text)) {
             written.push_str(question.get(end..range.start).unwrap_or_default());
             written.push_str(other);
@@ -83,19 +83,20 @@ pub fn unaccented(text: &str) -> Cow<'_, str> {
     }
     let mut unaccented = String::with_capacity(text.len());
     for letter in text.nfc() {
-        match letter.to_lowercase().next().filter(|_| letter.is_uppercase()) {
-            Some(lower) => unaccented.extend(
+        match letter.to_lowercase().next() {
+            Some(lower) if letter.is_uppercase() => unaccented.extend(
                 plain(lower, false)
                     .into_iter()
                     .flatten()
                     .flat_map(char::to_uppercase),
             ),
-            None => unaccented.extend(plain(letter, false).into_iter().flatten()),
+            _ => unaccented.extend(plain(letter, false).into_iter().flatten()),
         }
     }
-    match unaccented == text {
-        true => Cow::Borrowed(text),
-        false => Cow::Owned(unaccented),
+    if unaccented == text {
+        Cow::Borrowed(text)
+    } else {
+        Cow::Owned(unaccented)
     }
 }
 

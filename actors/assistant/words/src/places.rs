@@ -82,9 +82,10 @@ static ZONES: LazyLock<HashMap<String, String>> = LazyLock::new(|| {
             .unwrap_or(rest)
             .replace('_', " ")
             .to_lowercase();
-        let place = match ISLANDS.contains(&place.as_str()) {
-            true => format!("{place} island"),
-            false => place,
+        let place = if ISLANDS.contains(&place.as_str()) {
+            format!("{place} island")
+        } else {
+            place
         };
         zones.entry(place).or_insert_with(|| name.to_owned());
     }
@@ -143,7 +144,8 @@ fn place_at(question: &str, words: &[Range<usize>]) -> Option<(NamedPlace, usize
         let name = &question[span.clone()];
         // "in la?", but not "la la la"
         let ends_like_place = || {
-            let (before, after) = (&question[..span.start], &question[span.end..]);
+            let before = &question[..span.start];
+            let after = &question[span.end..];
             before.ends_with(" in ") && !after.contains(char::is_alphanumeric)
         };
         let zone = iana_name(name).or_else(|| named_place(name, ends_like_place))?;

@@ -34,7 +34,8 @@ impl Gateway {
         request: &ClientRequest,
     ) -> Result<UpstreamHandle, Refusal> {
         let on_behalf_of = OnBehalfOf::principal(&request.client.principal);
-        let (upstreams, server) = (&self.parts.upstreams, call.server);
+        let upstreams = &self.parts.upstreams;
+        let server = call.server;
         let connection = upstreams.get_as(server, &on_behalf_of, self.deadline(server));
         let connected = upstreams.connecting(call, pin!(connection)).await;
         match connected {
@@ -133,12 +134,11 @@ fn changed_params(params: &RawValue) -> Option<Box<RawValue>> {
     let mut responses: BTreeMap<String, &RawValue> = serde_json::from_str(responses.get()).ok()?;
     responses.remove(INPUT)?;
     let mut edits = ObjectEdits::default();
-    match responses.is_empty() {
-        true => edits.remove.push(INPUT_RESPONSES),
-        false => {
-            let rest = serde_json::to_string(&responses).ok()?;
-            edits.set.push((INPUT_RESPONSES, rest.into()));
-        }
+    if responses.is_empty() {
+        edits.remove.push(INPUT_RESPONSES)
+    } else {
+        let rest = serde_json::to_string(&responses).ok()?;
+        edits.set.push((INPUT_RESPONSES, rest.into()));
     }
     RawValue::from_string(edit::with_members(params, &edits)?).ok()
 }

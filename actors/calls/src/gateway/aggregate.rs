@@ -118,16 +118,20 @@ impl Gateway {
         let own = uri.into_owned();
         let asked = exposed.into_owned();
         let at_server = server.clone();
-        self.forward(&server, request, params, None, |uri| match uri == own {
-            true => Some(asked.clone()),
-            false => Some(names::exposed_uri(at_server.as_str(), uri)),
+        self.forward(&server, request, params, None, |uri| {
+            if uri == own {
+                Some(asked.clone())
+            } else {
+                Some(names::exposed_uri(at_server.as_str(), uri))
+            }
         })
         .await
     }
 
     /// A completion: the prompt or resource template that it refers to says which server is meant.
     async fn by_reference(&self, request: ClientRequest) -> Result<Answer, Refusal> {
-        let (params, principal) = (request.params.as_deref(), &request.client.principal);
+        let params = request.params.as_deref();
+        let principal = &request.client.principal;
         let reference = params
             .and_then(|params| edit::member(params, "ref"))
             .ok_or_else(no_reference)?;
@@ -184,12 +188,18 @@ impl Gateway {
         if let Some(call) = &in_script {
             boxed(|| self.admit_in_script(call, &upstream, &request)).await?;
         }
-        let (client_era, method) = (request.client.era, request.method.clone());
+        let client_era = request.client.era;
+        let method = request.method.clone();
         let may_begin = || tasks::may_tell_of_tasks(&method, &request.client, request.envelope());
         let may_tell_of_task = method.starts_with("tasks/") || may_begin();
         let info = upstream.info();
         let to_client = request.notifications.clone();
-        let exchanged = match to_client.filter(|_| tasks::exposed::server_has(&info)) {
+        let to_client_of_tasks = if tasks::exposed::server_has(&info) {
+            to_client
+        } else {
+            None
+        };
+        let exchanged = match to_client_of_tasks {
             None => {
                 self.exchange_in_either_era(server, upstream, request, time_max, began)
                     .await
@@ -242,7 +252,8 @@ impl Gateway {
         listing: Listing<Vec<Descriptor>>,
     ) -> Listing<ExposedList> {
         let Listing { server, items, ttl } = listing;
-        let (principal, client) = (&client.principal, client.era);
+        let principal = &client.principal;
+        let client = client.era;
         let chars_max = principal
             .client
             .name_length_max
@@ -259,19 +270,18 @@ impl Gateway {
             if kind == ListKind::Tools && client == Era::Legacy {
                 items = self.list_with_long_calls(&server, items);
             }
-            let (exposed, named) = match server.is_empty() {
-                true => (Arc::new(self.builtin_list(principal, &items)), BUILTIN_SERVER),
-                false => {
-                    let lists = &self.parts.exposed_lists;
-                    let is_known = |server: &str| self.knows(server);
-                    let exposed = lists.get(
-                        (&server, kind, client, chars_max),
-                        &items,
-                        || make(&items),
-                        is_known,
-                    );
-                    (exposed, &*server)
-                }
+            let (exposed, named) = if server.is_empty() {
+                (Arc::new(self.builtin_list(principal, &items)), BUILTIN_SERVER)
+            } else {
+                let lists = &self.parts.exposed_lists;
+                let is_known = |server: &str| self.knows(server);
+                let exposed = lists.get(
+                    (&server, kind, client, chars_max),
+                    &items,
+                    || make(&items),
+                    is_known,
+                );
+                (exposed, &*server)
             };
             match self
                 .parts

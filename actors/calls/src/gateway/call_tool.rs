@@ -44,8 +44,10 @@ impl Gateway {
         request: ClientRequest,
     ) -> BoxFuture<'a, Result<Answer, Refusal>> {
         Box::pin(async move {
-            let (era, audience) = (request.client.era, Audience::of(&request.client.principal));
-            let (endpoint, principal) = (request.endpoint.clone(), request.client.principal.clone());
+            let era = request.client.era;
+            let audience = Audience::of(&request.client.principal);
+            let endpoint = request.endpoint.clone();
+            let principal = request.client.principal.clone();
             let params = request.params.as_deref();
             let is_later_round = params.is_some_and(|params| edit::member(params, REQUEST_STATE).is_some());
             let mut advice = "";

@@ -45,7 +45,8 @@ impl Gateway {
         if code == Code::StillRunning {
             return;
         }
-        let (upstreams, noted) = (&self.parts.upstreams, early::take_target());
+        let upstreams = &self.parts.upstreams;
+        let noted = early::take_target();
         if !CALLS.contains(&method) {
             upstreams.gate().note_unserved(&principal.name, code);
         }

@@ -140,9 +140,10 @@ impl Gateway {
         if method.starts_with("tasks/") {
             boxed(|| self.learn_of_task(server, &client, params.as_deref())).await;
         }
-        let params = match upstream.is_of_account() {
-            true => account_link::without_response(params.map(Params::into_text)).map(Params::from),
-            false => params,
+        let params = if upstream.is_of_account() {
+            account_link::without_response(params.map(Params::into_text)).map(Params::from)
+        } else {
+            params
         };
         let info = upstream.info();
         let hides_tasks =
@@ -151,9 +152,10 @@ impl Gateway {
             && hides_tasks
             && client.era == Era::Legacy
             && tasks::takes_task(&client, Envelope::of(params.as_ref()));
-        let (client, params) = match hides_tasks {
-            true => tasks::without_tasks(client, &method, params),
-            false => (client, params),
+        let (client, params) = if hides_tasks {
+            tasks::without_tasks(client, &method, params)
+        } else {
+            (client, params)
         };
         let envelope = Envelope::of(params.as_ref());
         let server_era = info.era;
@@ -209,7 +211,7 @@ impl Gateway {
         let reply = tokio::select! {
             biased;
             // Otherwise the client would seem to wait, and its next equal call would run a second time.
-            () = cancelled(disconnected.filter(|_| is_long)) => Err(Refusal::Disconnected),
+            () = cancelled(if is_long { disconnected } else { None }) => Err(Refusal::Disconnected),
             reply = self.between_eras(&exchange, server_era, session, params) => reply,
         }?;
         if may_tell_of_tasks {
@@ -409,7 +411,8 @@ impl Gateway {
             log_level: Some(LogLevel::Debug),
             ..exchange.options(Some(notify))
         };
-        let (upstream, method): (_, Arc<str>) = (exchange.upstream.clone(), exchange.method.into());
+        let upstream = exchange.upstream.clone();
+        let method: Arc<str> = exchange.method.into();
         let call = async move { upstream.request(&method, params, options).await };
         ParkedCall::new(Box::pin(call), questions, notifications)
     }
@@ -467,7 +470,8 @@ fn put(
         Endpoint::Server(_) => None,
         _ => params.and_then(|params| tasks::exposed::with_exposed_mark(exchange.server, params)),
     };
-    let (session, to_client) = (Arc::clone(session), to_client.clone());
+    let session = Arc::clone(session);
+    let to_client = to_client.clone();
     async move {
         if to_client.is_closed() {
             // The question goes to another call of the client, if there is one.

@@ -81,7 +81,8 @@ pub(super) async fn gather(
         ));
     }
     let asked = wanted.input_requests.iter().map(|(key, request)| async move {
-        let (method, params) = (request.method.as_str(), request.params.as_deref());
+        let method = request.method.as_str();
+        let params = request.params.as_deref();
         if !session.profile.admits(method, params) {
             let reason = format!("the client does not support {method}");
             return Err(refused(server, reason));
@@ -235,7 +236,8 @@ mod tests {
 
     #[tokio::test]
     async fn the_client_is_asked_and_its_answers_go_into_the_next_attempt() {
-        let (forms, (to_client, requests)) = (server(), mpsc::channel(4));
+        let forms = server();
+        let (to_client, requests) = mpsc::channel(4);
         let session = session();
         let answering = client(Arc::clone(&session), requests);
         let params = raw(r#"{"name":"greet","n":1e400}"#);
@@ -256,7 +258,8 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn a_client_that_refuses_or_says_nothing_ends_the_call() {
         let session = session();
-        let (forms, (to_client, mut requests)) = (server(), mpsc::channel(4));
+        let forms = server();
+        let (to_client, mut requests) = mpsc::channel(4);
         let refusing = async {
             let request: RawMessage = requests.recv().await.unwrap();
             let id = request.message().unwrap().id.unwrap().get().to_owned();

@@ -68,7 +68,8 @@ impl Gateway {
             Endpoint::Server(server) => {
                 let upstream = self.connect_to_introduce(server, principal).await;
                 let upstream = upstream.map_err(|refusal| self.told_to(Audience::of(principal), refusal))?;
-                let (info, gate) = (upstream.info(), self.parts.upstreams.gate());
+                let info = upstream.info();
+                let gate = self.parts.upstreams.gate();
                 let mut introduction = of_server(client, &info);
                 introduction.instructions = gate.shown_instructions(server, info.instructions.as_deref());
                 if self.makes_tasks_for(server) {
@@ -270,7 +271,8 @@ impl Gateway {
     }
 
     async fn of_virtual(&self, server: &VirtualServer, principal: &Principal) -> Introduction {
-        let (definition, upstreams) = (&server.definition, &self.parts.upstreams);
+        let definition = &server.definition;
+        let upstreams = &self.parts.upstreams;
         self.start_unknown(server, principal).await;
         let mut capabilities = json!({ "logging": {} });
         for item in &definition.items {
@@ -386,10 +388,8 @@ mod tests {
             "log messages reach clients of both generations"
         );
         assert_eq!(translated(Era::Modern, Era::Legacy, Value::Null), json!({}));
-        let (core, extension) = (
-            json!({"tasks": {"cancel": {}, "requests": {"tools": {"call": {}}}}}),
-            json!({"extensions": {"io.modelcontextprotocol/tasks": {}}}),
-        );
+        let core = json!({"tasks": {"cancel": {}, "requests": {"tools": {"call": {}}}}});
+        let extension = json!({"extensions": {"io.modelcontextprotocol/tasks": {}}});
         assert_eq!(translated(Era::Modern, Era::Legacy, core.clone()), extension);
         assert_eq!(translated(Era::Legacy, Era::Modern, extension), core);
         let apps = json!({"extensions": {"io.modelcontextprotocol/ui": {}}});

@@ -142,9 +142,10 @@ impl Gateway {
         {
             return Ok(None);
         }
-        match is_tool_call {
-            true => self.read_result(request, call, outcome).await,
-            false => self.task_of_long_call(request, call, outcome).await.map(Some),
+        if is_tool_call {
+            self.read_result(request, call, outcome).await
+        } else {
+            self.task_of_long_call(request, call, outcome).await.map(Some)
         }
     }
 
@@ -244,7 +245,8 @@ impl Gateway {
 
     /// The outcome as the client would have received it for a call at this endpoint.
     pub(super) fn answer_of(&self, request: &ClientRequest, server: &ServerName, outcome: Outcome) -> Answer {
-        let (endpoint, client) = (&request.endpoint, &request.client);
+        let endpoint = &request.endpoint;
+        let client = &request.client;
         let answer = match outcome.reply {
             Ok(RawReply::Result(result)) if wants_input(&result) => Err(input::refused(
                 server,

@@ -214,7 +214,8 @@ impl Gateway {
         let audience = Audience::of(&request.client.principal);
         let requested = request.method.clone();
         let is_tool_call = requested == method::TOOLS_CALL;
-        let (endpoint, principal) = (request.endpoint.clone(), Arc::clone(&request.client.principal));
+        let endpoint = request.endpoint.clone();
+        let principal = Arc::clone(&request.client.principal);
         let takes_task = is_tool_call && tasks::takes_task(&request.client, request.envelope());
         // Boxed: each is large, and who waits for this would have to have room for all of them at once.
         let about_long_call = match long_calls::named_in(&request) {
@@ -268,8 +269,10 @@ impl Gateway {
         if !method.starts_with("notifications/") {
             return;
         }
-        let (gateway, session) = (self.clone(), Arc::clone(session));
-        let (method, params) = (method.to_owned(), params.map(RawValue::to_owned));
+        let gateway = self.clone();
+        let session = Arc::clone(session);
+        let method = method.to_owned();
+        let params = params.map(RawValue::to_owned);
         self.parts.sessions.finish(Box::pin(async move {
             let deadline = gateway.deadline(&server);
             let upstreams = &gateway.parts.upstreams;
@@ -291,7 +294,8 @@ impl Gateway {
 
     /// A legacy client's roots have changed: servers with a connection for this client only request them again.
     pub fn roots_changed(&self, session: &Arc<Session>) {
-        let (gateway, session) = (self.clone(), Arc::clone(session));
+        let gateway = self.clone();
+        let session = Arc::clone(session);
         self.parts.sessions.finish(Box::pin(async move {
             gateway.parts.upstreams.roots_changed(session.id.as_str()).await;
         }));
@@ -303,7 +307,8 @@ impl Gateway {
     /// If the table of sessions does not answer.
     #[boxed_future]
     pub async fn end_session(&self, session: &Session) -> Result<(), SessionError> {
-        let (id, sessions) = (session.id.clone(), &self.parts.sessions);
+        let id = session.id.clone();
+        let sessions = &self.parts.sessions;
         sessions.close(id.as_str(), &session.settled.owner).await?;
         let upstreams = self.parts.upstreams.clone();
         sessions.finish(Box::pin(
@@ -364,7 +369,8 @@ impl Gateway {
             note_wanted(wanted);
             return answer;
         }
-        let (client_era, method) = (request.client.era, request.method.clone());
+        let client_era = request.client.era;
+        let method = request.method.clone();
         let listed = permitted::kind_of(&method).map(|kind| (kind, request.client.principal.clone()));
         let (server_era, mut reply) = self
             .exchange_in_either_era(server, upstream, request, None, began)
@@ -376,7 +382,11 @@ impl Gateway {
             }
         }
         // A server that refuses the level sends what it sent before.
-        note_wanted(wanted.filter(|_| matches!(reply, RawReply::Result(_))));
+        note_wanted(if matches!(reply, RawReply::Result(_)) {
+            wanted
+        } else {
+            None
+        });
         translate(server, server_era, client_era, &method, reply)
     }
 
@@ -402,7 +412,8 @@ impl Gateway {
         server: &ServerName,
         request: &ClientRequest,
     ) -> Result<UpstreamHandle, Refusal> {
-        let (upstreams, source) = (&self.parts.upstreams, source_of(&request.endpoint));
+        let upstreams = &self.parts.upstreams;
+        let source = source_of(&request.endpoint);
         let principal = &request.client.principal;
         let mut call =
             CallContext::with_envelope(&source, principal, server, &request.method, request.envelope());
@@ -509,7 +520,10 @@ pub(super) fn note_log_level(request: &ClientRequest) -> Result<(), Refusal> {
 /// From which level on a legacy client wants log messages, and in which session, if this request says so.
 fn wanted_log_level(request: &ClientRequest) -> Result<Option<(Arc<Session>, LogLevel)>, Refusal> {
     let session = request.session.as_ref();
-    let Some(session) = session.filter(|_| request.method == method::LOGGING_SET_LEVEL) else {
+    if request.method != method::LOGGING_SET_LEVEL {
+        return Ok(None);
+    }
+    let Some(session) = session else {
         return Ok(None);
     };
     let params = request.params.as_deref();

@@ -37,7 +37,8 @@ impl Gateway {
         timeout: Option<Duration>,
         began: Instant,
     ) -> Result<(Era, RawReply), Refusal> {
-        let (era, upstreams) = (upstream.era(), &self.parts.upstreams);
+        let era = upstream.era();
+        let upstreams = &self.parts.upstreams;
         let may_need_newer = may_want_input(&request.method) && upstreams.is_shared_older_process(&upstream);
         let repeatable = may_need_newer.then(|| (request.clone(), upstream.clone()));
         let may_need_older = request.client.era == Era::Modern
@@ -52,7 +53,10 @@ impl Gateway {
             );
             return Ok((era, with_notice(reply, advice)));
         }
-        let (Some((request, older)), RawReply::Error(error)) = (repeatable, &reply) else {
+        let Some((request, older)) = repeatable else {
+            return Ok((era, reply));
+        };
+        let RawReply::Error(error) = &reply else {
             return Ok((era, reply));
         };
         let Some(refusal) = ErrorObject::read(error).filter(is_about_era) else {

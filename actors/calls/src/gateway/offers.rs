@@ -48,7 +48,7 @@ impl Gateway {
         });
         let unlisted = unlisted.map(|whole| brought_by(whole, kind, name));
         let needs_lists = server.servers().len() > 1 || names::may_be_short_name(name);
-        if let Some(item) = unlisted.clone().filter(|_| !needs_lists) {
+        if !needs_lists && let Some(item) = unlisted.clone() {
             return Ok(item);
         }
         let whose = ListClient {

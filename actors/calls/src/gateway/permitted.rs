@@ -49,13 +49,14 @@ impl Gateway {
         let (Endpoint::Server(name) | Endpoint::Virtual(name)) = endpoint else {
             return Ok(());
         };
-        match is_admitted {
-            true => Ok(()),
-            false => Err(denied(
+        if is_admitted {
+            Ok(())
+        } else {
+            Err(denied(
                 name,
                 "tools, resources and prompts",
                 "no access rule allows any call",
-            )),
+            ))
         }
     }
 
@@ -136,9 +137,10 @@ impl Gateway {
     /// Refuses to tell of resources that the principal may not read.
     pub(super) fn check_read(&self, principal: &Principal, server: &ServerName) -> Result<(), Refusal> {
         let gate = self.parts.upstreams.gate();
-        match gate.allows(principal, server.as_str(), &Action::Read) {
-            true => Ok(()),
-            false => Err(denied(server, "resources", "no access rule allows the request")),
+        if gate.allows(principal, server.as_str(), &Action::Read) {
+            Ok(())
+        } else {
+            Err(denied(server, "resources", "no access rule allows the request"))
         }
     }
 

@@ -246,7 +246,11 @@ impl Refusal {
     pub fn into_answer_at(self, endpoint: &Endpoint, client: Era) -> Answer {
         let mut answer = self.into_answer(client);
         if let Answer::Error { not_begun, .. } = &mut answer {
-            *not_begun = not_begun.filter(|_| matches!(endpoint, Endpoint::Server(_)));
+            *not_begun = if matches!(endpoint, Endpoint::Server(_)) {
+                *not_begun
+            } else {
+                None
+            };
         }
         answer
     }

@@ -40,11 +40,9 @@ impl Gateway {
         };
         // Without the arguments, which no guard has checked here.
         let params = serde_json::value::to_raw_value(&serde_json::json!({ "name": tool })).ok()?;
-        let (upstreams, source, step) = (
-            self.parts.upstreams.clone(),
-            source_of(endpoint),
-            trace::current(),
-        );
+        let upstreams = self.parts.upstreams.clone();
+        let source = source_of(endpoint);
+        let step = trace::current();
         Some(move |node| {
             let mut call = CallContext::new(&source, &principal, &server, method::TOOLS_CALL, Some(&params));
             call.began = Some(began);

@@ -193,7 +193,10 @@ impl Gateway {
                 owners.push(server);
             }
         }
-        let owner = owners.pop().filter(|_| owners.is_empty())?;
+        let owner = owners.pop()?;
+        if !owners.is_empty() {
+            return None;
+        }
         Some((owner, Cow::Borrowed(uri)))
     }
 

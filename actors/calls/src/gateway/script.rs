@@ -66,7 +66,8 @@ impl Gateway {
             return None;
         }
         let mut request = request.clone();
-        (request.params, request.param_headers) = (None, None);
+        request.params = None;
+        request.param_headers = None;
         // The address of the built-in server has no names for other tools.
         if matches!(request.endpoint, Endpoint::Server(_)) {
             request.endpoint = Endpoint::Aggregate;

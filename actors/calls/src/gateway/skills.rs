@@ -201,7 +201,8 @@ impl Gateway {
             in_script: None,
             disconnected: None,
         };
-        let (mut skills, mut params) = (Vec::new(), json!({}));
+        let mut skills = Vec::new();
+        let mut params = json!({});
         let first = page_request(&params);
         if !has_skills(&self.connect_for(server, &first).await.map_err(refused)?.info()) {
             return Ok((skills, None));

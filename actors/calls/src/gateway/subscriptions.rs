@@ -53,10 +53,11 @@ impl Gateway {
 
     /// The answer to a legacy client that subscribes to a resource or unsubscribes.
     pub(super) async fn answer_subscriber(&self, request: &ClientRequest) -> Result<Answer, Refusal> {
-        let session = request
-            .session
-            .as_ref()
-            .filter(|_| request.client.era == Era::Legacy);
+        let session = if request.client.era == Era::Legacy {
+            request.session.as_ref()
+        } else {
+            None
+        };
         let session = session.ok_or_else(|| Refusal::MethodNotFound(request.method.to_string()))?;
         let uri = required_uri(request.params.as_deref())?;
         if request.method == method::RESOURCES_UNSUBSCRIBE {
@@ -106,7 +107,8 @@ impl Gateway {
         if subscriptions.is_empty() {
             return;
         }
-        let (gateway, session) = (self.clone(), Arc::clone(session));
+        let gateway = self.clone();
+        let session = Arc::clone(session);
         let sessions = self.parts.sessions.clone();
         sessions.finish(Box::pin(async move {
             let endpoint = &session.settled.endpoint;

@@ -73,7 +73,10 @@ fn requests_of(data: &RawValue) -> Option<String> {
 pub fn repeated(params: Option<Box<RawValue>>) -> Result<Option<Box<RawValue>>, Declined> {
     let Some(given) = params else { return Ok(None) };
     let is_repeated = given.get().contains(INPUT_RESPONSES);
-    let Some(responses) = edit::member(&given, INPUT_RESPONSES).filter(|_| is_repeated) else {
+    if !is_repeated {
+        return Ok(Some(given));
+    }
+    let Some(responses) = edit::member(&given, INPUT_RESPONSES) else {
         return Ok(Some(given));
     };
     if is_any_declined(responses) {

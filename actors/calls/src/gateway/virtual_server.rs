@@ -172,9 +172,11 @@ impl Gateway {
     ) -> Result<Answer, Refusal> {
         let start = start_of(request)?;
         let (lists, ttl) = self.lists_of(server, kind, Some(&ListClient::of(request))).await;
-        let (offered, kind) = (offers(server, kind, &lists), kind.list());
+        let offered = offers(server, kind, &lists);
+        let kind = kind.list();
         let client = request.client.era;
-        let (mut shown, mut missing) = (ExposedList::default(), Vec::new());
+        let mut shown = ExposedList::default();
+        let mut missing = Vec::new();
         for (item, found) in &offered {
             let principal = &self.through(&request.client.principal, server, [item]);
             let found = found.as_ref().map_err(Missing::clone);
@@ -420,13 +422,14 @@ impl Gateway {
     ) -> Result<Answer, Refusal> {
         let behind = &item.server;
         request.client.principal = Arc::new(self.through(&request.client.principal, server, [item]));
-        let request = match item.fixed.is_empty() {
-            true => request,
+        let request = if item.fixed.is_empty() {
+            request
+        } else {
             // The client cannot say in headers what it does not know of.
-            false => ClientRequest {
+            ClientRequest {
                 param_headers: None,
                 ..request
-            },
+            }
         };
         let time_max = item.timeout_ms.map(Duration::from_millis);
         self.forward_behind(server, behind, request, changed, time_max)

@@ -264,7 +264,9 @@ impl Future for Unhurried {
 impl Drop for Unhurried {
     fn drop(&mut self) {
         // A call that panicked cannot continue.
-        if let Some(call) = self.call.take().filter(|_| !std::thread::panicking()) {
+        if let Some(call) = self.call.take()
+            && !std::thread::panicking()
+        {
             // If the table cannot take it, the call ends here, as it would with the node.
             let _ = self.mailbox.tell(SessionMessage::Finish(Box::pin(async {
                 let _unclaimed_answer = early::without_caller(call).await;

@@ -116,7 +116,8 @@ impl Actor for SessionsActor {
             }
             SessionMessage::Close(id, owner, reply) => {
                 let was_open = shared.table.write().close(&id, &owner);
-                let (handle, ended) = (self.handle.clone(), self.ended());
+                let handle = self.handle.clone();
+                let ended = self.ended();
                 ctx.spawn("forget a closed session", async move {
                     handle.forget(ended).await;
                     reply.send(was_open);
@@ -157,7 +158,8 @@ impl Actor for SessionsActor {
                         "MCP sessions ended to make room for new ones; raise mcp.sessions_max, or add a node"
                     );
                 }
-                let (handle, ended) = (self.handle.clone(), self.ended());
+                let handle = self.handle.clone();
+                let ended = self.ended();
                 if !ended.is_empty() {
                     ctx.spawn("forget ended sessions", async move { handle.forget(ended).await });
                 }

@@ -287,8 +287,10 @@ mod tests {
 
     #[test]
     fn a_stream_is_taken_up_after_the_last_event_that_was_seen() {
-        let (mut replay, now) = (replay(), Instant::now());
-        let (primed, other) = (replay.begin(), replay.begin());
+        let mut replay = replay();
+        let now = Instant::now();
+        let primed = replay.begin();
+        let other = replay.begin();
         let first = send(&mut replay, primed.stream, "a", now);
         send(&mut replay, other.stream, "x", now);
         let last = send(&mut replay, primed.stream, "b", now);
@@ -304,7 +306,8 @@ mod tests {
 
     #[test]
     fn events_have_names_that_are_read_again_and_no_others_are() {
-        let (mut replay, now) = (replay(), Instant::now());
+        let mut replay = replay();
+        let now = Instant::now();
         let stream = replay.begin().stream;
         let id = send(&mut replay, stream, "a", now);
         assert_eq!(id.to_string(), "000000ab.1.1");
@@ -328,7 +331,8 @@ mod tests {
 
     #[test]
     fn replay_is_bounded_and_never_hides_a_gap() {
-        let (mut replay, now) = (replay(), Instant::now());
+        let mut replay = replay();
+        let now = Instant::now();
         let primed = replay.begin();
         let first = send(&mut replay, primed.stream, "0", now);
         for _ in 0..EVENTS_MAX {
@@ -356,7 +360,8 @@ mod tests {
 
     #[test]
     fn old_events_and_their_streams_are_dropped() {
-        let (mut replay, now) = (replay(), Instant::now());
+        let mut replay = replay();
+        let now = Instant::now();
         let primed = replay.begin();
         let last = send(&mut replay, primed.stream, "a", now);
         replay.end(primed.stream);

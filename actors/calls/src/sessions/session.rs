@@ -273,7 +273,8 @@ impl Session {
             return None;
         }
         questions.next_number += 1;
-        let (node, number) = (self.asking_node, questions.next_number);
+        let node = self.asking_node;
+        let number = questions.next_number;
         let id: Box<str> = format!("\"troupe-{node:08x}-{number}\"").into();
         questions.open.insert(id.clone(), sender);
         Some(ClientRequest {
@@ -532,7 +533,8 @@ pub struct StreamInSession {
 impl StreamInSession {
     /// Resolves when the stream must end: the session is over or another stream took its place.
     pub fn must_end(&self) -> impl Future<Output = ()> + Send + use<> {
-        let (replaced, ended) = (self.replaced.clone(), self.session.ended.clone());
+        let replaced = self.replaced.clone();
+        let ended = self.session.ended.clone();
         async move {
             tokio::select! {
                 () = replaced.cancelled() => {}

@@ -64,7 +64,8 @@ mod tests {
 
     #[test]
     fn names_are_long_random_and_not_shown_whole() {
-        let (one, other) = (SessionId::random().unwrap(), SessionId::random().unwrap());
+        let one = SessionId::random().unwrap();
+        let other = SessionId::random().unwrap();
         assert_ne!(one, other);
         assert_eq!(one.as_str().len(), 32);
         assert!(!format!("{one:?}").contains(one.as_str()));

@@ -172,7 +172,8 @@ impl ParkedCall {
 
     /// The result `input_required` with the open questions and this state.
     pub fn input_required(&self, state: &str) -> String {
-        let (requests, state) = (self.open.to_requests(), edit::json_string(state));
+        let requests = self.open.to_requests();
+        let state = edit::json_string(state);
         format!(r#"{{"resultType":"input_required","inputRequests":{requests},"requestState":{state}}}"#)
     }
 

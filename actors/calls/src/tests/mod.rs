@@ -153,7 +153,8 @@ async fn a_session_that_moves_closes_its_stream_and_finishes_its_calls() {
     for _ in 0..40 {
         let session = nodes[0].open(settled("ann")).await.unwrap();
         assert!(is_there(&nodes[0], &session.id, "ann").await);
-        let (stream, call) = (session.open_stream(), session.begin_call("1").unwrap());
+        let stream = session.open_stream();
+        let call = session.begin_call("1").unwrap();
         sessions.push((session, stream, call));
     }
     net.up(&[0, 1]).await;
@@ -197,7 +198,8 @@ async fn sessions_outlive_a_restart_of_the_node_and_ended_ones_do_not() {
 #[tokio::test(start_paused = true)]
 async fn a_call_continues_without_its_client() {
     let (sessions, _folder) = table().await;
-    let (is_done, gone) = (Arc::new(AtomicBool::new(false)), Duration::from_secs(5));
+    let is_done = Arc::new(AtomicBool::new(false));
+    let gone = Duration::from_secs(5);
     let done = Arc::clone(&is_done);
     let mut call = sessions.unhurried(Box::pin(async move {
         tokio::time::sleep(gone * 2).await;

@@ -166,7 +166,11 @@ fn completed(kind: ListKind, client: Era, text: &str) -> Option<String> {
                 edits.set.push(("inputSchema", ANY_OBJECT.into()));
             }
             // Before 2026-07-28 structured content was an object; since then any schema is allowed.
-            let output = edit::member(raw, "outputSchema").filter(|_| client == Era::Legacy);
+            let output = if client == Era::Legacy {
+                edit::member(raw, "outputSchema")
+            } else {
+                None
+            };
             match output.map(|schema| (describes_object(schema), check_schema(schema))) {
                 None | Some((true, Ok(None))) => {}
                 Some((true, Ok(Some(repaired)))) => edits.set.push(("outputSchema", repaired.into())),
@@ -202,9 +206,12 @@ pub fn tools_for_legacy(result: &RawValue) -> Option<String> {
         set: Vec::new(),
         remove: vec!["outputSchema"],
     };
-    let tools = tools.into_iter().map(|tool| match is_foreign(tool) {
-        true => edited(tool, &without).map_or_else(|| tool.get().into(), Cow::Owned),
-        false => Cow::Borrowed(tool.get()),
+    let tools = tools.into_iter().map(|tool| {
+        if is_foreign(tool) {
+            edited(tool, &without).map_or_else(|| tool.get().into(), Cow::Owned)
+        } else {
+            Cow::Borrowed(tool.get())
+        }
     });
     Some(format!("[{}]", tools.collect::<Vec<_>>().join(",")))
 }
@@ -218,9 +225,12 @@ fn describes_object(schema: &RawValue) -> bool {
 
 fn check(shape: &Shape, value: &RawValue) -> Checked {
     let text = value.get();
-    let expect = |is_valid: bool, expected: &str| match is_valid {
-        true => Ok(None),
-        false => Err(format!("must be {expected}")),
+    let expect = |is_valid: bool, expected: &str| {
+        if is_valid {
+            Ok(None)
+        } else {
+            Err(format!("must be {expected}"))
+        }
     };
     match shape {
         Shape::Text => expect(text.starts_with('"'), "a string"),

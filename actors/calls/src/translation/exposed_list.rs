@@ -72,9 +72,10 @@ impl ExposedList {
         let mut names = HashSet::new();
         for (place, descriptor) in descriptors.iter().enumerate() {
             list.has_interfaces |= interface_of(&descriptor.raw).is_some();
-            let exposed = match is_named(kind) && !names.insert(descriptor.name.as_str()) {
-                true => Err("is listed more than once".to_owned()),
-                false => exposed_by_server(kind, client, server, descriptor, chars_max),
+            let exposed = if is_named(kind) && !names.insert(descriptor.name.as_str()) {
+                Err("is listed more than once".to_owned())
+            } else {
+                exposed_by_server(kind, client, server, descriptor, chars_max)
             };
             let exposed = exposed.map(|item| ExposedItem { place, ..item });
             list.push(exposed, || exposed_key(kind, server, &descriptor.name));
@@ -201,9 +202,10 @@ fn with_room_for_notices(tool: &RawValue) -> Option<String> {
 
 /// What clients call an entry: a name, or an address.
 fn exposed_key(kind: ListKind, server: &str, name: &str) -> String {
-    match is_named(kind) {
-        true => names::exposed_name(server, name),
-        false => names::exposed_uri(server, name),
+    if is_named(kind) {
+        names::exposed_name(server, name)
+    } else {
+        names::exposed_uri(server, name)
     }
 }
 

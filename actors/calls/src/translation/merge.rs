@@ -217,7 +217,8 @@ impl PageWriter {
     ) {
         if first == 0 {
             for LeftOut { name, reason } in &list.left_out {
-                let (name, reason) = (json_string(name), json_string(reason));
+                let name = json_string(name);
+                let reason = json_string(reason);
                 self.invalid
                     .push(|| format!(r#"{{"name":{name},"reason":{reason}}}"#));
             }
@@ -386,7 +387,9 @@ mod tests {
             listing("b", &[]),
             listing("c", &["4", "5"]),
         ];
-        let (mut seen, mut start, mut pages) = (Vec::new(), Position::default(), 0);
+        let mut seen = Vec::new();
+        let mut start = Position::default();
+        let mut pages = 0;
         loop {
             let (names, cursor) = names_of(&page(ListKind::Tools, &listings, &start, limits(2), |_, _| true));
             seen.extend(names);

@@ -64,7 +64,8 @@ impl Actor for Connectivity {
     const KIND: &'static str = "connectivity";
 
     async fn started(&mut self, ctx: &Context<Self>) -> Result<(), ActorError> {
-        let (cluster, mut patience) = (self.cluster.clone(), Patience::new(self.patience));
+        let cluster = self.cluster.clone();
+        let mut patience = Patience::new(self.patience);
         ctx.spawn_untraced("watch the links", async move {
             let mut ticker = Ticker::new(LOOK_EVERY);
             loop {
@@ -88,7 +89,8 @@ impl Actor for Connectivity {
 
 async fn look(cluster: &ClusterHandle) -> Option<Cut> {
     let reach = cluster.shared.reach.get()?;
-    let (own, membership) = (cluster.node_id(), cluster.membership());
+    let own = cluster.node_id();
+    let membership = cluster.membership();
     let others = membership.members.keys().copied().filter(|node| *node != own);
     let (linked, unlinked): (BTreeSet<NodeId>, BTreeSet<NodeId>) =
         others.partition(|node| reach.links.is_up(*node));

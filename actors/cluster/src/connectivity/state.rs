@@ -48,7 +48,11 @@ impl Patience {
 
     pub fn confirm<T>(&mut self, finding: Option<T>, now: Instant) -> Option<T> {
         self.found_since = finding.is_some().then(|| self.found_since.unwrap_or(now));
-        finding.filter(|_| self.found_since.is_some_and(|since| since + self.lasts <= now))
+        if self.found_since.is_some_and(|since| since + self.lasts <= now) {
+            finding
+        } else {
+            None
+        }
     }
 }
 
@@ -102,7 +106,8 @@ mod tests {
 
     #[test]
     fn a_finding_counts_only_while_it_has_lasted_without_a_break() {
-        let (mut patience, start) = (Patience::new(Duration::from_secs(5)), Instant::now());
+        let mut patience = Patience::new(Duration::from_secs(5));
+        let start = Instant::now();
         let looks = [
             (0, true),
             (4, true),

@@ -80,7 +80,8 @@ mod tests {
             name: name.parse().unwrap(),
             node: NodeId::from_ulid(Ulid(id)),
         };
-        let (alpha, beta) = (node("alpha", 1), node("beta", 2));
+        let alpha = node("alpha", 1);
+        let beta = node("beta", 2);
         let ballot = Ballot::open(data.path(), beta.clone(), 3).unwrap();
         ballot
             .decide(|formation| formation.vote_requested(&alpha))

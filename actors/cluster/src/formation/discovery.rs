@@ -94,7 +94,8 @@ mod tests {
                 .collect(),
             unresolved: BTreeMap::new(),
         };
-        let (mut most, mut too_many) = (of_ports(256), of_ports(300));
+        let mut most = of_ports(256);
+        let mut too_many = of_ports(300);
         most.leave_out_surplus();
         assert_eq!((most.addresses.len(), most.unresolved.len()), (256, 0));
         too_many.leave_out_surplus();

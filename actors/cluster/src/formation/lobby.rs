@@ -54,7 +54,8 @@ impl Lobby {
                 accepted = self.port.accept(), if conversations.len() < CONNECTIONS_MAX => match accepted {
                     Ok((tcp, from)) => {
                         let acceptor = TlsAcceptor::from(Arc::clone(&self.configuration));
-                        let (ballot, secrets) = (Arc::clone(&self.ballot), self.secrets.clone());
+                        let ballot = Arc::clone(&self.ballot);
+                    let secrets = self.secrets.clone();
                         conversations.spawn(async move {
                             if let Err(error) = answer(acceptor, tcp, &ballot, &secrets).await {
                                 tracing::debug!(%from, %error, "connection from another node failed");

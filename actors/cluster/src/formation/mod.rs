@@ -132,11 +132,12 @@ async fn round(parts: &FormationParts, ballot: &Ballot) -> Result<Outcome, Ident
         Step::RequestVotes => {
             let votes = ask_all(&discovered, parts, MeetingRequest::Vote, &secrets).await;
             let is_elected = ballot.decide(|formation| formation.is_elected(&standings(&votes)))?;
-            Ok(match is_elected {
-                true => Outcome::Elected,
-                false => Outcome::Waiting(
+            Ok(if is_elected {
+                Outcome::Elected
+            } else {
+                Outcome::Waiting(
                     "the new nodes have not yet agreed on which node creates the cluster".to_owned(),
-                ),
+                )
             })
         }
         Step::Wait(waiting) => Ok(Outcome::Waiting(in_words(&waiting, parts, &heard))),

@@ -124,12 +124,13 @@ impl World {
         if let Some(other) = questions.left.pop() {
             let own = self.nodes[number].own.clone();
             // Lost on the way there, without an effect, or on the way back, with one.
-            let (is_lost, is_answer_lost) = match is_faulty {
-                true => (self.random.u8(..100) < 5, self.random.u8(..100) < 3),
-                false => (false, false),
+            let (is_lost, is_answer_lost) = if is_faulty {
+                (self.random.u8(..100) < 5, self.random.u8(..100) < 3)
+            } else {
+                (false, false)
             };
             let answer = (!is_lost).then(|| self.answer(&own, other, questions.requests_votes));
-            let answer = answer.filter(|_| !is_answer_lost);
+            let answer = if !is_answer_lost { answer } else { None };
             if answer == Some(Standing::Member) {
                 questions.cluster = self.nodes[other].cluster;
             }

@@ -258,7 +258,8 @@ pub async fn answer_applicant<S: AsyncRead + AsyncWrite + Unpin>(
         let (decision, outcome) = match decided {
             Ok(papers) => (Decision::Accepted(Box::new(papers)), Ok(node)),
             Err(Refusal { code, detail }) => {
-                let (code_text, text) = (code.to_string(), detail.clone());
+                let code_text = code.to_string();
+                let text = detail.clone();
                 let decision = Decision::Refused {
                     code: code_text,
                     detail: text,

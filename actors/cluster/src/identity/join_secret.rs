@@ -117,7 +117,8 @@ pub(super) fn proof(
     connection: &TlsStream<TcpStream>,
     side: Side,
 ) -> Result<String, rustls::Error> {
-    let (output, context) = ([0_u8; PROOF_BYTES], Some(secret.expose_secret().as_bytes()));
+    let output = [0_u8; PROOF_BYTES];
+    let context = Some(secret.expose_secret().as_bytes());
     let proof = match connection {
         TlsStream::Client(stream) => {
             let (_, tls) = stream.get_ref();
@@ -161,7 +162,8 @@ mod tests {
 
     #[test]
     fn one_or_two_long_lines_are_secrets() {
-        let (one, other) = ("a".repeat(32), "b".repeat(64));
+        let one = "a".repeat(32);
+        let other = "b".repeat(64);
         let count = |text: &str| text.parse::<JoinSecrets>().map(|secrets| secrets.0.len());
         assert_eq!(count(&format!("{one}\n")), Ok(1));
         assert_eq!(count(&format!("{one}\r\n\n  {other}")), Ok(2));

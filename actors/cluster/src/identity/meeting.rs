@@ -319,12 +319,14 @@ mod tests {
         let (listener, address) = listen().await;
         let cases: [(&[&str], &[&str]); 3] = [(&["a"], &["a"]), (&["b", "a"], &["a"]), (&["b"], &["b", "a"])];
         for (member, new) in cases {
-            let (member, new) = (secrets(member), secrets(new));
+            let member = secrets(member);
+            let new = secrets(new);
             let (answered, reply) = tokio::join!(answer(&listener, &member), introduce(address, &new));
             answered.unwrap();
             assert!(matches!(reply, Ok(MeetingReply::Standing(Standing::Member))));
         }
-        let (member, new) = (secrets(&["b"]), secrets(&["a"]));
+        let member = secrets(&["b"]);
+        let new = secrets(&["a"]);
         let (answered, reply) = tokio::join!(answer(&listener, &member), introduce(address, &new));
         assert!(matches!(answered, Err(MeetingError::OtherSecret)));
         assert!(matches!(reply, Err(MeetingError::OtherSecret)));

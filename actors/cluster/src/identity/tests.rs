@@ -71,7 +71,8 @@ impl EnrolDesk for Doorman {
         _: Applicant,
     ) -> BoxFuture<'static, Result<EnrolGrant, Refusal>> {
         self.0.lock().unwrap().push(key);
-        let (code, detail) = (Code::JoinRefused, "not today".to_owned());
+        let code = Code::JoinRefused;
+        let detail = "not today".to_owned();
         Box::pin(async move { Err(Refusal { code, detail }) })
     }
 
@@ -163,7 +164,8 @@ fn an_identity_is_kept_in_one_file_that_is_its_owners_alone() {
 
 #[tokio::test]
 async fn a_newcomer_with_an_invitation_becomes_a_member_once() {
-    let (data, newcomer_data) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
+    let data = tempfile::tempdir().unwrap();
+    let newcomer_data = tempfile::tempdir().unwrap();
     let founder = ClusterIdentity::create(data.path(), node(1)).unwrap();
     let probe = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let dead = probe.local_addr().unwrap().to_string();
@@ -197,7 +199,8 @@ async fn a_newcomer_with_an_invitation_becomes_a_member_once() {
 
 #[tokio::test]
 async fn a_repeated_join_request_uses_the_same_key() {
-    let (data, newcomer_data) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
+    let data = tempfile::tempdir().unwrap();
+    let newcomer_data = tempfile::tempdir().unwrap();
     let other_data = tempfile::tempdir().unwrap();
     let founder = ClusterIdentity::create(data.path(), node(1)).unwrap();
     let doorman = Doorman::default();
@@ -216,7 +219,8 @@ async fn a_repeated_join_request_uses_the_same_key() {
 
 #[tokio::test]
 async fn an_unreachable_newcomer_gets_an_error_and_keeps_its_invitation() {
-    let (data, newcomer_data) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
+    let data = tempfile::tempdir().unwrap();
+    let newcomer_data = tempfile::tempdir().unwrap();
     let founder = ClusterIdentity::create(data.path(), node(1)).unwrap();
     let desk = Desk::default();
     let elsewhere: IpAddr = [192, 0, 2, 8].into();
@@ -241,7 +245,8 @@ async fn an_unreachable_newcomer_gets_an_error_and_keeps_its_invitation() {
 
 #[tokio::test]
 async fn a_newcomer_gives_its_token_to_no_other_cluster() {
-    let (data, other_data) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
+    let data = tempfile::tempdir().unwrap();
+    let other_data = tempfile::tempdir().unwrap();
     let ours = ClusterIdentity::create(data.path(), node(1)).unwrap();
     let other = ClusterIdentity::create(other_data.path(), node(1)).unwrap();
     let (address, _serving) = member(other, Desk::default(), 1).await;

@@ -177,7 +177,11 @@ impl Actor for LeaseActor {
                 }
             }
             LeaseMessage::Answered { asked_at, verdict } => {
-                let verdict = verdict.filter(|_| Some(asked_at) >= self.woke_at);
+                let verdict = if Some(asked_at) >= self.woke_at {
+                    verdict
+                } else {
+                    None
+                };
                 self.answered(asked_at, verdict, now);
             }
             LeaseMessage::Cleared(epoch) => {
@@ -292,7 +296,11 @@ impl LeaseActor {
             .as_ref()
             .is_some_and(|(_, grantor)| grantor.is_clearing());
         let mut next = if is_clearing { TICK_CLEARING } else { TICK_MAX };
-        let ends_at = self.holder.until().filter(|_| !self.holder.is_alone());
+        let ends_at = if !self.holder.is_alone() {
+            self.holder.until()
+        } else {
+            None
+        };
         for due in [self.renewal_due(), ends_at].into_iter().flatten() {
             next = next.min(due.saturating_duration_since(now) + Duration::from_millis(1));
         }
@@ -305,9 +313,10 @@ impl LeaseActor {
 
     /// When the leader is to be asked again; nothing before it was asked at all.
     fn renewal_due(&self) -> Option<Instant> {
-        let renew_every = match self.is_granted {
-            true => self.parts.timing.renew_every,
-            false => self.parts.timing.renew_every / 2,
+        let renew_every = if self.is_granted {
+            self.parts.timing.renew_every
+        } else {
+            self.parts.timing.renew_every / 2
         };
         Some(self.renewed_at? + renew_every)
     }
@@ -339,7 +348,8 @@ impl LeaseActor {
         let mut renewal = self.holder.renewal();
         renewal.has_lease &= !self.parts.shared.steps_aside();
         let deadline = Deadline::at(now + self.parts.timing.lasts);
-        let (own, node) = (self.own.clone(), self.parts.shared.node_id);
+        let own = self.own.clone();
+        let node = self.parts.shared.node_id;
         let links = self.parts.links.clone();
         ctx.spawn("renew", async move {
             let verdict = if leader == node {

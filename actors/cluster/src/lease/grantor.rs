@@ -86,9 +86,10 @@ pub(crate) struct LeaseGrantor<W> {
 impl<W> LeaseGrantor<W> {
     /// A turn that began as said, by a node that has since applied all that was committed before.
     pub fn new(timing: LeaseTiming, begin: TurnBegin, applied: &Membership) -> Self {
-        let silence = match begin.after_silence {
-            true => timing.silence_before_election,
-            false => Duration::ZERO,
+        let silence = if begin.after_silence {
+            timing.silence_before_election
+        } else {
+            Duration::ZERO
         };
         let lasts = timing.lasts_among(applied);
         let others_over_at = begin.elected_at + lasts.saturating_sub(silence);
@@ -196,9 +197,10 @@ impl<W> LeaseGrantor<W> {
             effects.push(Effect::Announce(round.cleared));
         }
         // Who came while the round was under way need not wait for another.
-        let came_meanwhile = match self.still_serves(&round, now) {
-            true => std::mem::take(&mut self.waiting),
-            false => Vec::new(),
+        let came_meanwhile = if self.still_serves(&round, now) {
+            std::mem::take(&mut self.waiting)
+        } else {
+            Vec::new()
         };
         for Waiting {
             node,
@@ -231,9 +233,10 @@ impl<W> LeaseGrantor<W> {
         let gone_at = ends + self.timing.grace;
         let holder = self.holders.entry(node).or_insert(Holder { settled, gone_at });
         // A node without a lease acts for nothing, so its report counts even if it has settled for a later epoch before.
-        holder.settled = match renewal.has_lease {
-            true => holder.settled.max(settled),
-            false => settled,
+        holder.settled = if renewal.has_lease {
+            holder.settled.max(settled)
+        } else {
+            settled
         };
         holder.gone_at = holder.gone_at.max(gone_at);
         self.served.insert(node);

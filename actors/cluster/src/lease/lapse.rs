@@ -116,7 +116,8 @@ mod tests {
     #[test]
     fn learners_do_not_count_for_the_majority() {
         let id = |node| NodeId::from_ulid(ulid::Ulid(node));
-        let (own, other) = (id(1), id(2));
+        let own = id(1);
+        let other = id(2);
         let mut membership = Membership {
             members: [own, other].map(|node| (node, lone_member(node))).into(),
             ..Membership::default()

@@ -86,9 +86,10 @@ impl LeaseTiming {
     /// How long leases last among these members. A leader has applied all that its predecessors knew, and a cluster must not return
     /// to an earlier format; so no earlier lease is longer.
     fn lasts_among(&self, membership: &Membership) -> Duration {
-        match membership.format() >= ClusterFormat::V3 {
-            true => self.lasts,
-            false => self.lasts_before_v3,
+        if membership.format() >= ClusterFormat::V3 {
+            self.lasts
+        } else {
+            self.lasts_before_v3
         }
     }
 }

@@ -32,7 +32,8 @@ pub(crate) fn serve(cluster: &ClusterHandle, log: &LogHandle) {
 
 /// A time after which no leader before this node's turn began a confirmed round; nothing if too few voters answer.
 pub(super) async fn ask_voters(cluster: ClusterHandle, log: LogHandle, term: Term) -> Option<Instant> {
-    let (own, groups) = (cluster.node_id(), log.electorate(term)?);
+    let own = cluster.node_id();
+    let groups = log.electorate(term)?;
     let mut witnesses = BTreeSet::from([own]);
     for group in &groups {
         witnesses.extend(group);
@@ -52,7 +53,8 @@ pub(super) async fn ask_voters(cluster: ClusterHandle, log: LogHandle, term: Ter
 }
 
 async fn ask(cluster: &ClusterHandle, witness: NodeId, term: Term) -> Option<(NodeId, Instant)> {
-    let (question, deadline) = (term.0, Deadline::within(ANSWER_WITHIN));
+    let question = term.0;
+    let deadline = Deadline::within(ANSWER_WITHIN);
     let answer = cluster.ask_node(witness, RPC, &question, deadline).await;
     let silence: Option<Duration> = answer.ok()?;
     // Counted back from the arrival, so that delays only make the silence shorter.

@@ -51,11 +51,14 @@ impl LeaseClock {
 
     /// When the lease ends, if it is held now and ends at all.
     pub fn ends_at(&self) -> Option<Instant> {
-        match self.until_ns.load(Ordering::Acquire) {
-            0 | u64::MAX => None,
-            until_ns => Some(self.base + Duration::from_nanos(until_ns)),
+        if self.is_held() {
+            match self.until_ns.load(Ordering::Acquire) {
+                0 | u64::MAX => None,
+                until_ns => Some(self.base + Duration::from_nanos(until_ns)),
+            }
+        } else {
+            None
         }
-        .filter(|_| self.is_held())
     }
 
     /// The lease lasts until then, or is lost.

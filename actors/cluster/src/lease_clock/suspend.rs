@@ -23,7 +23,9 @@ pub(crate) struct Reading {
 
 impl Reading {
     pub fn now() -> Self {
-        let (before, runs_on, after) = (standing_ns(), running_ns(), standing_ns());
+        let before = standing_ns();
+        let runs_on = running_ns();
+        let after = standing_ns();
         Self {
             ahead_ns_min: runs_on.saturating_sub(after),
             ahead_ns_max: runs_on.saturating_sub(before),

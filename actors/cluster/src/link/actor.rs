@@ -111,7 +111,8 @@ impl Links {
             return;
         }
         self.standing(peer.id, |standing| standing.is_connecting = true);
-        let (shared, mailbox) = (Arc::clone(&self.shared), ctx.mailbox().clone());
+        let shared = Arc::clone(&self.shared);
+        let mailbox = ctx.mailbox().clone();
         ctx.spawn("dial", async move {
             let dialled = handshake::dial(&shared, &peer).await;
             if let Err(error) = dialled {

@@ -208,9 +208,10 @@ impl Connection {
             &self.bulk_window
         };
         if !window.try_take(frame.bytes()) {
-            return Err(match self.has_ended() {
-                true => LinkError::Unreachable { node: self.peer() },
-                false => LinkError::Overloaded { node: self.peer() },
+            return Err(if self.has_ended() {
+                LinkError::Unreachable { node: self.peer() }
+            } else {
+                LinkError::Overloaded { node: self.peer() }
             });
         }
         self.put(&frame, message, is_small);
@@ -251,9 +252,10 @@ impl Connection {
     fn put(&self, frame: &Frame<'_>, payload: &Bytes, is_small: bool) {
         {
             let mut outbox = self.outbox.lock();
-            match is_small {
-                true => outbox.push_small(frame),
-                false => outbox.push_large(frame, payload.clone()),
+            if is_small {
+                outbox.push_small(frame)
+            } else {
+                outbox.push_large(frame, payload.clone())
             }
         }
         self.pump();

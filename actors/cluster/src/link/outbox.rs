@@ -152,12 +152,13 @@ impl Outbox {
             self.large.pop_front();
         }
         self.bulk_flight_bytes += piece.len();
-        let frame = match is_first {
-            true => Frame::Begin {
+        let frame = if is_first {
+            Frame::Begin {
                 total_bytes,
                 piece: &piece,
-            },
-            false => Frame::More { piece: &piece },
+            }
+        } else {
+            Frame::More { piece: &piece }
         };
         frame.put(&mut self.small);
         true

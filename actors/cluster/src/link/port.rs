@@ -79,7 +79,8 @@ pub(super) async fn serve(shared: Arc<LinkManagerState>, port: NodePort) {
                     tokio::time::sleep(ACCEPT_PAUSE).await;
                 }
                 Ok((tcp, from)) => {
-                    let (shared, proof) = (Arc::clone(&shared), Proof::default());
+                    let shared = Arc::clone(&shared);
+                    let proof = Proof::default();
                     let given = proof.clone();
                     let handshake = handshakes.spawn(async move {
                         if let Err(error) = handshake::accept(shared, tcp, given).await {

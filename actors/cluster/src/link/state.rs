@@ -112,9 +112,10 @@ impl LinksState {
     /// Of two nodes the one with the lower id dials at once, the other when no link has come of that: the address that the
     /// first one knows may be wrong.
     fn dial(&mut self, node: NodeId, after: Duration) -> Option<Effect> {
-        let after = match self.own > node {
-            true => after + HIGHER_ID_DIALS_AFTER,
-            false => after,
+        let after = if self.own > node {
+            after + HIGHER_ID_DIALS_AFTER
+        } else {
+            after
         };
         let wanted = self.peers.get_mut(&node)?;
         self.attempts += 1;
@@ -200,9 +201,10 @@ impl LinksState {
         let Some(wanted) = self.peers.get_mut(&node) else {
             return (true, None);
         };
-        wanted.failures = match lived >= PROVEN_AFTER {
-            true => 0,
-            false => wanted.failures.saturating_add(1),
+        wanted.failures = if lived >= PROVEN_AFTER {
+            0
+        } else {
+            wanted.failures.saturating_add(1)
         };
         let pause = pause(wanted.failures, self.redial_ms_max);
         (true, self.dial(node, pause))

@@ -95,9 +95,9 @@ async fn ask_voters(core: &Core) {
         let answered_since = tokio::select! {
             Some((voter, sent_at)) = questions.next(), if !questions.is_empty() => {
                 // A request that came while this question was under way needs a later answer.
-                match speaks_as_leader(core).filter(|_| sent_at < urgent_at) {
-                    Some(term) => questions.push(ask(core, voter, term)),
-                    None => _ = asked.remove(&voter),
+                match speaks_as_leader(core) {
+                    Some(term) if sent_at < urgent_at => questions.push(ask(core, voter, term)),
+                    _ => _ = asked.remove(&voter),
                 }
                 continue;
             }

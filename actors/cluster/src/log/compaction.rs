@@ -47,7 +47,8 @@ pub(super) async fn run(core: &Core) {
     let mut applied = core.views.applied.clone();
     let entries_min = core.settings.snapshot_every_entries;
     // When the last snapshot was requested, which may still be under way.
-    let (mut requested_entry, mut requested_bytes) = (0, 0);
+    let mut requested_entry = 0;
+    let mut requested_bytes = 0;
     loop {
         let status = core.status();
         let since = status.snapshot.max(requested_entry.min(status.applied));
@@ -57,7 +58,8 @@ pub(super) async fn run(core: &Core) {
             bytes: written_bytes.saturating_sub(requested_bytes),
         };
         if growth.is_due(entries_min, core.machine.snapshots().current_bytes()) {
-            (requested_entry, requested_bytes) = (status.applied, written_bytes);
+            requested_entry = status.applied;
+            requested_bytes = written_bytes;
             if let Err(error) = core.raft().trigger().snapshot().await {
                 tracing::warn!(%error, "cannot compact the log");
             }

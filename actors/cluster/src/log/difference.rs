@@ -21,9 +21,10 @@ pub(super) fn contradiction<E>(
     let Some(theirs) = common.last() else {
         return Ok(None);
     };
-    let own = match theirs.index == applied.index {
-        true => Some(applied),
-        false => own(theirs.index)?,
+    let own = if theirs.index == applied.index {
+        Some(applied)
+    } else {
+        own(theirs.index)?
     };
     let agrees = match own {
         Some(own) => own == theirs,

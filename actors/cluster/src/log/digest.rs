@@ -125,7 +125,8 @@ mod tests {
 
     #[test]
     fn one_different_entry_changes_all_later_digests() {
-        let (mut own, mut other) = (Digests::default(), Digests::default());
+        let mut own = Digests::default();
+        let mut other = Digests::default();
         for index in 0..10 {
             apply(&mut own, index, 100 + index);
             apply(&mut other, index, if index == 4 { 7 } else { 100 + index });
@@ -137,7 +138,8 @@ mod tests {
 
     #[test]
     fn another_outcome_changes_the_digest() {
-        let (mut own, mut other) = (Digests::default(), Digests::default());
+        let mut own = Digests::default();
+        let mut other = Digests::default();
         apply(&mut own, 0, 1);
         other.applied(&log_id(0), [(RequestId(1), &Outcome::TooOld)], ClusterFormat::V2);
         assert_eq!(own.compare(other.latest().unwrap()), Comparison::Different);

@@ -259,10 +259,8 @@ impl RaftLogStorage<Types> for LogEntries {
 impl Cache {
     /// The entries from `first` to `last`; nothing when not all of them are here.
     fn read(&self, first: u64, last: u64, bytes_max: usize) -> Option<Vec<RaftEntry>> {
-        let (oldest, newest) = (
-            self.entries.first_key_value()?.0,
-            self.entries.last_key_value()?.0,
-        );
+        let oldest = self.entries.first_key_value()?.0;
+        let newest = self.entries.last_key_value()?.0;
         if first < *oldest || last > *newest {
             return None;
         }

@@ -199,9 +199,10 @@ fn set_state(
     let member = member(membership, id)?;
     let was = member.state;
     if was != from {
-        return match was == to {
-            true => Ok(()),
-            false => Err(MemberRefusal::StateChanged(id)),
+        return if was == to {
+            Ok(())
+        } else {
+            Err(MemberRefusal::StateChanged(id))
         };
     }
     member.state = to;
@@ -299,7 +300,8 @@ mod tests {
         apply(&mut membership, set(Down, Up));
         assert!(owned_by_second(&membership) > share + 400);
         assert!(serde_json::to_string(&membership.kept).unwrap().len() < KEPT_BYTES_MAX + 100);
-        let (from, state) = (Up, Down);
+        let from = Up;
+        let state = Down;
         apply(
             &mut membership,
             MemberCommand::SetState {
@@ -518,7 +520,8 @@ mod tests {
             after(&membership, &started).map(|_| ())
         };
         let text = |letter: &str, bytes| letter.repeat(bytes);
-        let (address, version) = (text("a", ADDRESS_BYTES_MAX), text("v", VERSION_BYTES_MAX));
+        let address = text("a", ADDRESS_BYTES_MAX);
+        let version = text("v", VERSION_BYTES_MAX);
         assert_eq!(started(address.clone(), address, version), Ok(()));
         for (cluster, edge, version) in [
             (text("a", ADDRESS_BYTES_MAX + 1), String::new(), String::new()),

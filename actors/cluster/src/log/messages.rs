@@ -270,9 +270,9 @@ impl LogHandle {
             .is_some_and(|(leader, _)| leader == self.core.own);
         let caught_up = reconcile::caught_up(&self.core.raft().metrics().borrow());
         let successor = state::successor(&self.core.membership(), Some(self.core.own), &caught_up);
-        match successor.filter(|_| leads) {
-            Some(successor) => hand_over::run(&self.core, successor, deadline).await,
-            None => Ok(()),
+        match successor {
+            Some(successor) if leads => hand_over::run(&self.core, successor, deadline).await,
+            _ => Ok(()),
         }
     }
 

@@ -176,7 +176,8 @@ impl Connection {
             let late = format!("node {} has not written the entries yet", self.to);
             return Err(rpc_error(TransportError::NoAnswer(late).into()));
         };
-        let (beginning, sent_at) = (sent.stretch, sent.sent_at);
+        let beginning = sent.stretch;
+        let sent_at = sent.sent_at;
         self.under_way = None;
         let answer = answer.map_err(|error| rpc_error(error.into()))?;
         let decoded = wire::decode(&answer).map_err(AskError::Answer);

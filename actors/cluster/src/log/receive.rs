@@ -146,7 +146,8 @@ impl Installation {
         let stopped = |error: &dyn std::error::Error| LogError::Stopped {
             reason: error.to_string(),
         };
-        let (file, expected) = (self.received.file.clone(), meta.clone());
+        let file = self.received.file.clone();
+        let expected = meta.clone();
         let snapshots = self.snapshots.clone();
         let kept = blocking(move || {
             check(&file, &expected)?;

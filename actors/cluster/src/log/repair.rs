@@ -147,13 +147,14 @@ pub(super) async fn take(
     let _taking = core.repair.taking.read().await;
     let ids = sent.prev_log_id.into_iter();
     let ids = ids.chain(sent.entries.iter().map(|entry| entry.log_id));
-    let seen = match core.repair.is_under_way() {
-        true => None,
-        false => match contradiction(core.machine.applied(), ids, |index| core.entries.log_id(index)) {
+    let seen = if core.repair.is_under_way() {
+        None
+    } else {
+        match contradiction(core.machine.applied(), ids, |index| core.entries.log_id(index)) {
             Ok(None) => return append(core, sent).await,
             Ok(seen) => seen,
             Err(error) => return Err(core.fatal(error)),
-        },
+        }
     };
     // The leader goes on being heard, so that this node does not stand for election. An outdated one is refused here.
     let heartbeat = AppendEntriesRequest {
@@ -214,7 +215,13 @@ async fn compare(core: &Core) {
         ticker.tick().await;
         let digest = core.machine.digest();
         let is_due = digest != compared && !core.repair.is_under_way();
-        let (Some(own), Some(leader)) = (digest.filter(|_| is_due), other_leader(core)) else {
+        if !is_due {
+            continue;
+        }
+        let Some(own) = digest else {
+            continue;
+        };
+        let Some(leader) = other_leader(core) else {
             continue;
         };
         let question = LogRequest::Compare(own);
@@ -237,9 +244,10 @@ pub(super) async fn compare_for(
         return Err(LogError::NotLeader { leader });
     }
     // What a follower has applied was committed, so the leader has it.
-    let compared = match theirs.entry > last_entry(core).await? {
-        true => Comparison::Different,
-        false => core.machine.compare(theirs),
+    let compared = if theirs.entry > last_entry(core).await? {
+        Comparison::Different
+    } else {
+        core.machine.compare(theirs)
     };
     if compared == Comparison::Different {
         // A deposed leader that does not know it yet lacks the entries of its successor.

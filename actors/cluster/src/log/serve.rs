@@ -246,7 +246,7 @@ async fn confirmed_after(
         };
         let sent_at = core.quorum_at().filter(|sent_at| *sent_at > asked_at);
         let still = core.leader_now() == Some((core.own, term));
-        if let Some(sent_at) = sent_at.filter(|_| still) {
+        if still && let Some(sent_at) = sent_at {
             return Ok(Confirmation { term, sent_at });
         }
         let changed = async {

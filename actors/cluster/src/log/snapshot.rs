@@ -263,9 +263,10 @@ impl SnapshotFile {
             offset: 0,
         });
         let start = reader.fill_buf().map_err(|error| self.at(error.into()))?;
-        let image: Box<dyn Read> = match start.starts_with(&GZIP_MAGIC) {
-            true => Box::new(MultiGzDecoder::new(reader)),
-            false => Box::new(reader),
+        let image: Box<dyn Read> = if start.starts_with(&GZIP_MAGIC) {
+            Box::new(MultiGzDecoder::new(reader))
+        } else {
+            Box::new(reader)
         };
         ImageReader::begin(image).map_err(|error| self.at(error))
     }

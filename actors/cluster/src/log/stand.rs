@@ -65,7 +65,9 @@ async fn after_silence(core: &Core) {
         let left = due_at.map_or(Duration::ZERO, |at| at.saturating_duration_since(Instant::now()));
         let is_due = !is_listening(core) && left.is_zero();
         // openraft would wait for its next tick, while the leases of all nodes run out.
-        if let Some(leader) = silent_leader.filter(|_| is_due && !was_due)
+        if is_due
+            && !was_due
+            && let Some(leader) = silent_leader
             && rank_after(core, leader).is_some()
             && let Ok(true) = when_free(core, leader, MARGIN).await
         {
@@ -90,7 +92,11 @@ async fn due(core: &Core) -> (Option<Instant>, Option<NodeId>) {
         return (free_at, None);
     };
     let is_linked = core.network.transport.is_open_since(leader, Instant::now());
-    let heard_at = core.reach.lock().heard_at().filter(|_| is_linked);
+    let heard_at = if is_linked {
+        core.reach.lock().heard_at()
+    } else {
+        None
+    };
     let tolerated_until = heard_at.map(|at| at + core.settings.silence_tolerated());
     let turn = APART * rank_after(core, leader).unwrap_or(IN_HASTE_MAX);
     let due_at = free_at.map(|at| at + MARGIN).max(tolerated_until);
@@ -109,9 +115,12 @@ async fn after_lost_links(core: &Core) {
         let Some(leader) = *lost.borrow_and_update() else {
             continue;
         };
-        let Some(rank) = rank_after(core, leader).filter(|_| !is_listening(core)) else {
+        let Some(rank) = rank_after(core, leader) else {
             continue;
         };
+        if is_listening(core) {
+            continue;
+        }
         for _ in 0..LAST_WORDS_MAX {
             match when_free(core, leader, MARGIN + APART * rank).await {
                 Ok(true) => {
@@ -170,7 +179,8 @@ mod tests {
 
     #[test]
     fn a_node_listens_only_after_a_long_stall() {
-        let (mut stalls, start) = (OwnStalls::default(), Instant::now());
+        let mut stalls = OwnStalls::default();
+        let start = Instant::now();
         let mut listens_at = |s| stalls.is_listening(Duration::from_secs(4), start + Duration::from_secs(s));
         let listens = [0, 3, 8, 10, 11].map(&mut listens_at);
         assert_eq!(listens, [false, false, true, true, false]);

@@ -95,9 +95,10 @@ pub(super) fn next_step(now: &Situation) -> Option<Step> {
     let is_settled = now.voters.len() == 1 && now.voters.first() == Some(&wanted);
     if !is_settled {
         // The intended voters have no majority without the former ones. Another choice of voters may have one.
-        return match may_vote(now, &wanted) {
-            true => Some(Step::SetVoters(wanted)),
-            false => next_role(now).map(Step::Write),
+        return if may_vote(now, &wanted) {
+            Some(Step::SetVoters(wanted))
+        } else {
+            next_role(now).map(Step::Write)
         };
     }
     if now.own.is_some_and(|own| !wanted.contains(&own)) {
@@ -143,7 +144,10 @@ fn next_role(now: &Situation) -> Option<MemberCommand> {
     let missing = wanted.saturating_sub(voters.len());
     let can_complete = missing == 1 || candidates.len() >= 2 || voters.len().is_multiple_of(2);
     if missing > 0 {
-        let id = best(membership, &candidates, None).filter(|_| can_complete)?;
+        if !can_complete {
+            return None;
+        }
+        let id = best(membership, &candidates, None)?;
         return Some(MemberCommand::SetRole {
             id,
             role: Role::Voter,

@@ -62,7 +62,8 @@ impl Actor for MembershipActor {
     async fn started(&mut self, ctx: &Context<Self>) -> Result<(), ActorError> {
         let mut leaders = self.log.leader();
         let mut link_events = self.links.subscribe();
-        let (own, log) = (self.own.clone(), self.log.clone());
+        let own = self.own.clone();
+        let log = self.log.clone();
         ctx.spawn("follow leader and links", async move {
             leaders.mark_changed();
             let mut has_links = true;
@@ -116,7 +117,7 @@ impl Actor for MembershipActor {
                 is_written,
             } => {
                 self.being_written.remove(&node);
-                if let Some((_, silence)) = self.turn.as_mut().filter(|_| is_written) {
+                if is_written && let Some((_, silence)) = self.turn.as_mut() {
                     silence.judged(node, state, now);
                     self.judgements += 1;
                 }

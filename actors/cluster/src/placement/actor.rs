@@ -162,7 +162,8 @@ impl PlacementActor {
     /// Instructs the hosts to keep only what this node may own now.
     fn settle(&mut self, ctx: &Context<Self>) {
         let number = self.settlings.begin();
-        let (shared, own) = (Arc::clone(&self.shared), ctx.mailbox().clone());
+        let shared = Arc::clone(&self.shared);
+        let own = ctx.mailbox().clone();
         ctx.spawn("settle", async move {
             let view = shared.view.load_full();
             let lease_held = shared.lease.is_held();
@@ -189,7 +190,9 @@ mod tests {
             lapses,
         };
         let mut settlings = Settlings::default();
-        let (first, second, third) = (settlings.begin(), settlings.begin(), settlings.begin());
+        let first = settlings.begin();
+        let second = settlings.begin();
+        let third = settlings.begin();
         assert_eq!(
             settlings.done(settled(second, 1)),
             None,

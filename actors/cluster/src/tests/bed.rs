@@ -289,7 +289,8 @@ impl Bed {
         };
         self.nodes.iter().fold(load, |mut load, node| {
             let cluster = node.cluster.clone();
-            let (answered, failed) = (Arc::clone(&load.answered), Arc::clone(&load.failed));
+            let answered = Arc::clone(&load.answered);
+            let failed = Arc::clone(&load.failed);
             let is_over = Arc::clone(&load.is_over);
             load.tasks.spawn(async move {
                 for key in (0..KEYS).cycle() {

@@ -47,7 +47,8 @@ async fn lost_leaders() {
     }
     bed.await_up(3).await;
     bed.await_voters(3).await;
-    let (mut lapses, mut elections) = (0, Vec::new());
+    let mut lapses = 0;
+    let mut elections = Vec::new();
     for round in 0..ROUNDS {
         let lost = bed.leader_or_follower(true).await;
         let others: Vec<_> = (0..3)

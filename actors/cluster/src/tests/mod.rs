@@ -37,7 +37,8 @@ async fn a_node_alone_is_a_cluster_of_one_at_once_and_again_after_a_restart() {
     bed.restart(0).await;
     assert!(bed.node(0).cluster.ready(soon()).await);
     assert_eq!(bed.ask(0, 1, soon()).await.unwrap(), bed.node(0).id());
-    let (cluster, id) = (bed.node(0).cluster.clone(), bed.node(0).id());
+    let cluster = bed.node(0).cluster.clone();
+    let id = bed.node(0).id();
     // The announcement of its start is in the log a moment later.
     let is_noted = || cluster.membership().members[&id].generation.0 == 2;
     assert!(wait_until(is_noted).await.is_some(), "{}", bed.describe().await);
@@ -306,7 +307,8 @@ async fn a_voter_stays_while_its_removal_would_cost_the_majority() {
     bed.await_up(3).await;
     bed.await_voters(3).await;
     let leader = bed.leader_or_follower(true).await;
-    let (unwanted, lost) = ((leader + 1) % 3, (leader + 2) % 3);
+    let unwanted = (leader + 1) % 3;
+    let lost = (leader + 2) % 3;
     let [unwanted_id, lost_id] = [unwanted, lost].map(|number| bed.node(number).id());
     bed.stop(lost).await;
     let cluster = bed.node(leader).cluster.clone();

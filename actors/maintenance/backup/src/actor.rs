@@ -113,7 +113,8 @@ struct BackupsActor {
 
 /// Sends a message when the next backup is due.
 fn wait_for_next(shelf: &Shelf, last: &Arc<ArcSwap<LastBackup>>, ctx: &Context<BackupsActor>) {
-    let (shelf, last) = (shelf.clone(), Arc::clone(last));
+    let shelf = shelf.clone();
+    let last = Arc::clone(last);
     ctx.spawn_to_self("wait for the next backup", async move {
         // The folder may be on a network drive that hangs.
         let due_in = try_blocking(move || {
@@ -151,7 +152,8 @@ impl Actor for BackupsActor {
                 });
             }
             (BackupsMessage::Due, Some(shelf)) => {
-                let (shelf, backups) = (shelf.clone(), self.backups.clone());
+                let shelf = shelf.clone();
+                let backups = self.backups.clone();
                 ctx.spawn_to_self("write a scheduled backup", async move {
                     let writing = AssertUnwindSafe(shelf.write(&backups, clock::precise()));
                     // Without this message, no further backup would follow.

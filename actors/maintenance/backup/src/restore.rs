@@ -96,7 +96,8 @@ impl Backups {
     /// When the backup cannot be used, the given key does not open its secrets, or a write fails.
     pub async fn restore(&self, request: RestoreRequest) -> Result<RestoreSummary, BackupError> {
         let deadline = Deadline::within(request.within);
-        let (store, file) = (self.store.clone(), request.backup);
+        let store = self.store.clone();
+        let file = request.backup;
         let is_given = request.given_key.is_some();
         let mut keys = Vec::from_iter(request.given_key);
         match self.vault.backup_key() {
@@ -136,9 +137,10 @@ impl Backups {
         let documents_without_files = attempt.documents_without_files;
         let audited = self.audited_records().await?;
         // First of all: no server of another cluster may get a secret that has the same name here.
-        let removed = match is_own {
-            true => Vec::new(),
-            false => remove_secrets(&self.store).await?,
+        let removed = if is_own {
+            Vec::new()
+        } else {
+            remove_secrets(&self.store).await?
         };
         // Before the records, so that no restored server starts without its files.
         let homes = self.restore_homes(&examined).await?;
@@ -153,9 +155,10 @@ impl Backups {
             .audit_log
             .record_restore(&request.by, made_at, joined, &replaced, deadline)
             .await;
-        let restored: HashSet<&str> = match with_secrets {
-            true => examined.census.secrets.iter().map(SecretName::as_str).collect(),
-            false => HashSet::new(),
+        let restored: HashSet<&str> = if with_secrets {
+            examined.census.secrets.iter().map(SecretName::as_str).collect()
+        } else {
+            HashSet::new()
         };
         let gone = removed.iter().filter(|name| !restored.contains(name.as_str()));
         records.removed += gone.count() as u64;
@@ -170,9 +173,10 @@ impl Backups {
         let membership = self.log.membership().borrow().clone();
         let members = membership.members.values().map(|member| member.name.clone());
         let members: Vec<NodeName> = members.collect();
-        let secrets_to_set = match with_secrets {
-            true => Vec::new(),
-            false => examined.census.secrets,
+        let secrets_to_set = if with_secrets {
+            Vec::new()
+        } else {
+            examined.census.secrets
         };
         Ok(RestoreSummary {
             made_at,
@@ -290,7 +294,9 @@ impl Backups {
             return Err(BackupError::KeyWrong);
         }
         if lacks_key {
-            self.vault.recover_key(key.as_ref().filter(|_| is_own)).await?;
+            self.vault
+                .recover_key(if is_own { key.as_ref() } else { None })
+                .await?;
         }
         let secrets = key.map_or(SecretsRestore::LeftOut, |key| {
             SecretsRestore::Resealed(self.vault.resealer(key))
@@ -321,7 +327,8 @@ impl Backups {
             return Ok(backup);
         }
         let (written, to_copy) = mpsc::channel(FILES_AT_ONCE);
-        let (blobs, wanted) = (self.store.blobs().clone(), examined.files.clone());
+        let blobs = self.store.blobs().clone();
+        let wanted = examined.files.clone();
         let writing = try_blocking(move || write_files(backup, &blobs, &wanted, &written));
         let of_documents = examined.census.files_needed();
         let copying = ReceiverStream::new(to_copy)

@@ -69,9 +69,10 @@ impl Shelf {
     /// Writes a backup under a temporary name, verifies it, gives it its name, and removes the oldest ones.
     pub(super) async fn write(&self, backups: &Backups, now: Timestamp) -> Result<PathBuf, BackupError> {
         let folder = self.settings.folder.clone();
-        let exists = try_blocking(move || match folder.is_dir() {
-            true => Ok(()),
-            false => {
+        let exists = try_blocking(move || {
+            if folder.is_dir() {
+                Ok(())
+            } else {
                 let reason = format!(
                     "the folder {} (backup.folder) does not exist. Create the folder, or set backup.folder to the path \
                      of another folder",
@@ -178,10 +179,8 @@ mod tests {
             without_documents: false,
             passphrase: None,
         };
-        let (own, other) = (
-            Shelf::new(settings.clone(), "a".to_owned()),
-            Shelf::new(settings, "a-b".to_owned()),
-        );
+        let own = Shelf::new(settings.clone(), "a".to_owned());
+        let other = Shelf::new(settings, "a-b".to_owned());
         let at = |hour: i64| Timestamp::from_second(1_800_000_000 + hour * 3_600).unwrap();
         assert_eq!(own.due_in(at(0)), Duration::ZERO, "there is none yet");
         for hour in 0..4 {

@@ -62,16 +62,18 @@ impl Backups {
         let now = clock::now();
         let origin = self.log.backup(copy, self.authority.clone(), now).await?;
         let (records, mut census) = try_blocking(move || count(records)).await?;
-        let (vault, passphrase) = (self.vault.clone(), options.passphrase);
+        let vault = self.vault.clone();
+        let passphrase = options.passphrase;
         let encryption = try_blocking(move || {
             let encryption = passphrase.map(|passphrase| vault.backup_encryption(&passphrase));
             Ok::<_, BackupError>(encryption.transpose()?)
         });
         let encryption = encryption.await?;
         let vault_key = encryption.as_ref().map(|encryption| encryption.wrapped.clone());
-        let mut files = match options.without_documents {
-            true => Vec::new(),
-            false => self.files(&census).await,
+        let mut files = if options.without_documents {
+            Vec::new()
+        } else {
+            self.files(&census).await
         };
         let homes = self.placement.save_homes().await?;
         census.homes.clone_from(&homes.homes);

@@ -108,7 +108,9 @@ async fn compact_all(compactor: Arc<Compactor>) -> Answer {
         sweeps.push(ask(&compactor, node, Question::Sweep, TURN_WITHIN));
     }
     join_all(sweeps).await;
-    let (mut compacted, mut failures, mut code) = (Vec::new(), Vec::new(), None);
+    let mut compacted = Vec::new();
+    let mut failures = Vec::new();
+    let mut code = None;
     for member in membership.members.values() {
         match ask(&compactor, member.id, Question::Compact, TURN_WITHIN).await {
             Ok(answer) => compacted.extend(answer),

@@ -88,7 +88,8 @@ impl Compactor {
                     bytes_after = done.bytes_after,
                     "compacted the data folder"
                 );
-                (schedule.compacted_at, schedule.failure) = (began_at, None);
+                schedule.compacted_at = began_at;
+                schedule.failure = None;
             }
             Err(error) => {
                 tracing::warn!(%error, "cannot compact the data folder");

@@ -105,14 +105,17 @@ impl EventsHandle {
             .scan_prefix(prefix)
             .map(|record| record.map(named))
             .collect::<Result<_, _>>()?;
-        let (current, mut batch) = (current(&announced), RecordBatch::default());
+        let current = current(&announced);
+        let mut batch = RecordBatch::default();
         let names: BTreeSet<&String> = announced.keys().chain(current.keys()).collect();
         let changed: Vec<_> = names
             .into_iter()
             .filter(|name| announced.get(*name) != current.get(*name))
             .collect();
         for name in changed.into_iter().take(WRITTEN_AT_ONCE_MAX) {
-            let (key, before, after) = (format!("{prefix}{name}"), announced.get(name), current.get(name));
+            let key = format!("{prefix}{name}");
+            let before = announced.get(name);
+            let after = current.get(name);
             self.states.guard_into(
                 &mut batch,
                 &key,
@@ -138,7 +141,8 @@ fn event(kind: ClusterEventKind, subject: &str, announcement: Announcement) -> C
 
 impl Events {
     async fn check_members(&mut self) -> Result<(), WriteError> {
-        let (events, membership) = (&self.events, self.events.cluster.membership());
+        let events = &self.events;
+        let membership = self.events.cluster.membership();
         self.last_up
             .retain(|node, _| membership.members.contains_key(node));
         self.last_up.extend(
@@ -200,7 +204,8 @@ impl Events {
     }
 
     async fn check_servers(&self) -> Result<(), WriteError> {
-        let (registry, health) = (self.sources.registry.view(), self.sources.health.view());
+        let registry = self.sources.registry.view();
+        let health = self.sources.health.view();
         let enabled = |server: &str| registry.enabled().find(|entry| entry.name.as_str() == server);
         let offline = |announced: &States| {
             let offline = registry.enabled().filter(|entry| {
@@ -240,7 +245,8 @@ impl Events {
 
     /// The state of a warning has its server, if any, and its topic.
     async fn check_calls(&self) -> Result<(), WriteError> {
-        let (history, registry) = (&self.sources.history, self.sources.registry.view());
+        let history = &self.sources.history;
+        let registry = self.sources.registry.view();
         if let Err(error) = history.store_troubles().await {
             tracing::debug!(%error, "cannot store the warnings about calls yet");
         }
@@ -316,7 +322,8 @@ impl Actor for Events {
 
     async fn started(&mut self, ctx: &Context<Self>) -> Result<(), ActorError> {
         self.events.mark_running(true).await;
-        let (events, sources) = (|| self.events.clone(), &self.sources);
+        let events = || self.events.clone();
+        let sources = &self.sources;
         ctx.spawn("follow failovers", events().follow_failovers(sources.clone()));
         ctx.spawn("wait for a drill", events().wait_for_drill(sources.generation));
         ctx.spawn(
@@ -329,7 +336,8 @@ impl Actor for Events {
                 events().deliver(index, self.vault.clone()),
             );
         }
-        let (mut epochs, mailbox) = (self.events.cluster.epochs(), ctx.mailbox().clone());
+        let mut epochs = self.events.cluster.epochs();
+        let mailbox = ctx.mailbox().clone();
         ctx.spawn("follow members", async move {
             while mailbox.tell(Due::MembersChanged).is_ok() && epochs.changed().await.is_ok() {}
         });

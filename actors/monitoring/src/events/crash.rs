@@ -33,9 +33,12 @@ impl EventsHandle {
     /// A failure costs at most the type of one event.
     pub(super) async fn mark_running(&self, is_running: bool) {
         let marker = self.marker();
-        let marking = move || match is_running {
-            true => drop(files::write_private(&marker, &[])),
-            false => drop(std::fs::remove_file(&marker)),
+        let marking = move || {
+            if is_running {
+                drop(files::write_private(&marker, &[]))
+            } else {
+                drop(std::fs::remove_file(&marker))
+            }
         };
         let _ = blocking(marking).await;
     }

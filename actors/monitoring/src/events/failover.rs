@@ -102,8 +102,10 @@ impl EventsHandle {
     }
 
     fn note_servers(&self, failover: &mut Failover, age: Duration, upstreams: &UpstreamsHandle) {
-        let (membership, mut nodes) = (self.cluster.membership(), BTreeSet::new());
-        let (mut starting, mut failed) = (0, 0);
+        let membership = self.cluster.membership();
+        let mut nodes = BTreeSet::new();
+        let mut starting = 0;
+        let mut failed = 0;
         let stays = |server: &mut String| {
             let placement = membership.placements.get(server);
             placement.is_some_and(|placement| placement.stays.is_some())
@@ -180,7 +182,8 @@ impl EventsHandle {
         if failover.moved_ms.is_none() {
             self.note_servers(&mut failover, age, &sources.upstreams);
         }
-        let (membership, question) = (self.cluster.membership(), (failover.node, age + MARGIN));
+        let membership = self.cluster.membership();
+        let question = (failover.node, age + MARGIN);
         let others = membership
             .members
             .values()
@@ -231,7 +234,11 @@ async fn add_unknown_calls_to_history(failover: &Failover, sources: &EventSource
         && let Ok(unknown) = records.unknown_calls(failover.node, generation).await
     {
         for call in &unknown.records {
-            let tool = call.name.as_deref().filter(|_| call.method == method::TOOLS_CALL);
+            let tool = if call.method == method::TOOLS_CALL {
+                call.name.as_deref()
+            } else {
+                None
+            };
             sources.upstreams.gate().count_ending(&CallEnd {
                 client: &call.principal,
                 server: &call.server,

@@ -195,13 +195,12 @@ impl EventsHandle {
     }
 
     async fn write(&self, batch: RecordBatch) -> Result<(), WriteError> {
-        match batch.is_empty() {
-            true => Ok(()),
-            false => {
-                self.store
-                    .write_records(batch, Deadline::within(WRITE_WITHIN))
-                    .await
-            }
+        if batch.is_empty() {
+            Ok(())
+        } else {
+            self.store
+                .write_records(batch, Deadline::within(WRITE_WITHIN))
+                .await
         }
     }
 

@@ -69,12 +69,11 @@ fn of_change(action: &AuditEvent) -> Option<ClusterEvent> {
     let (_, change) = CHANGES
         .iter()
         .find(|(name, _)| *name == action.action && action.outcome == AuditOutcome::Succeeded)?;
-    let subject = action
-        .subject
-        .split([' ', ':'])
-        .next()
-        .filter(|_| change.contains("{}"))
-        .unwrap_or_default();
+    let subject = if change.contains("{}") {
+        action.subject.split([' ', ':']).next().unwrap_or_default()
+    } else {
+        ""
+    };
     let text = format!("{} {}.", action.principal, change.replace("{}", subject));
     let mut change = event(
         action.at,
@@ -235,9 +234,10 @@ fn of_interrupted_calls(name: &str, failover: &Failover) -> String {
             parts.push(format!("{} {fate}", counted(count as usize, noun)));
         }
     }
-    let known = match parts.is_empty() {
-        true => "No interrupted call is known".to_owned(),
-        false => parts.join(", "),
+    let known = if parts.is_empty() {
+        "No interrupted call is known".to_owned()
+    } else {
+        parts.join(", ")
     };
     if !failover.is_complete {
         format!("{known} so far.")

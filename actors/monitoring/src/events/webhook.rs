@@ -37,7 +37,10 @@ pub struct Webhook {
 
 impl EventsHandle {
     pub fn webhook_warning(&self) -> Option<Warning> {
-        let reason = self.webhook_failure.lock().clone().filter(|_| self.leads())?;
+        let reason = self.webhook_failure.lock().clone()?;
+        if !self.leads() {
+            return None;
+        }
         let reason = format!("the webhook did not take the last event ({reason})");
         let remedy = Remedy::manual(
             "Check the receiver",
@@ -56,14 +59,14 @@ impl EventsHandle {
 
     pub(super) async fn send_to_webhook(self, vault: VaultHandle) {
         let Some(webhook) = &self.webhook else { return };
-        let (mut retries, mut last_sent) = (0, String::new());
+        let mut retries = 0;
+        let mut last_sent = String::new();
         loop {
-            let next = self
-                .states
-                .scan_prefix(UNSENT)
-                .flatten()
-                .next()
-                .filter(|_| self.leads());
+            let next = if self.leads() {
+                self.states.scan_prefix(UNSENT).flatten().next()
+            } else {
+                None
+            };
             let Some((key, id)) = next else {
                 tokio::time::sleep(BACKOFF.first).await;
                 continue;
@@ -76,7 +79,8 @@ impl EventsHandle {
                 retries += 1;
                 continue;
             }
-            (retries, last_sent) = (0, id);
+            retries = 0;
+            last_sent = id;
             if self.states.remove(&key).await.is_err() {
                 tokio::time::sleep(BACKOFF.first).await;
             }
@@ -110,11 +114,9 @@ pub(super) async fn post(
     id: &str,
     body: &Value,
 ) -> Result<(), Failure> {
-    let (url, secret, deadline) = (
-        webhook.url.clone(),
-        webhook.secret.as_ref(),
-        Deadline::within(SENT_WITHIN),
-    );
+    let url = webhook.url.clone();
+    let secret = webhook.secret.as_ref();
+    let deadline = Deadline::within(SENT_WITHIN);
     let request = webhook_request(url, secret, vault, id, body.to_string(), deadline).await;
     let sent = request.map_err(|reason| (reason, None))?.send().await;
     let response = sent.map_err(|error| (in_words(&error), None))?;

@@ -50,7 +50,8 @@ impl Durations {
     }
 
     pub fn percentile_ms(&self, percent: u64) -> Option<f64> {
-        let (rank, mut seen) = ((self.calls() * percent).div_ceil(100), 0);
+        let rank = (self.calls() * percent).div_ceil(100);
+        let mut seen = 0;
         let (bucket, _) = self.0.iter().find(|(_, calls)| {
             seen += **calls;
             seen >= rank
@@ -140,7 +141,11 @@ pub struct Counts {
 impl Counts {
     pub fn count(&mut self, call: &FinishedCall) {
         // Addresses of resources are private.
-        let tool = call.name.as_deref().filter(|_| call.method == method::TOOLS_CALL);
+        let tool = if call.method == method::TOOLS_CALL {
+            call.name.as_deref()
+        } else {
+            None
+        };
         let ending = CallEnd {
             client: call.principal.as_str(),
             server: call.server.as_str(),

@@ -100,7 +100,8 @@ impl Database {
                     error,
                     ..
                 } = &row.series;
-                let (node, outcome) = (row.node.to_string(), row.series.outcome.to_string());
+                let node = row.node.to_string();
+                let outcome = row.series.outcome.to_string();
                 let durations = wire::encode(&row.durations).map_err(FromSqlError::other)?;
                 insert.execute(params![
                     step_s, at_s, origin, id, version, node, server, tool, client, outcome, error, durations
@@ -119,7 +120,8 @@ impl Database {
     /// The first rows that another node lacks, and whether there are more.
     pub fn later_than(&mut self, known: &Versions) -> Result<(Vec<Row>, bool), HistoryError> {
         self.with(|connection, versions| {
-            let (mut rows, mut bytes) = (Vec::new(), 0);
+            let mut rows = Vec::new();
+            let mut bytes = 0;
             for (origin, _) in versions
                 .iter()
                 .filter(|(origin, version)| known.get(origin) < Some(version))
@@ -151,10 +153,8 @@ impl Database {
             since_s,
             until_s,
         } = period;
-        let (node, outcome) = (
-            query.node.map(|node| node.to_string()),
-            query.outcome.map(<&str>::from),
-        );
+        let node = query.node.map(|node| node.to_string());
+        let outcome = query.outcome.map(<&str>::from);
         self.with(|connection, _| {
             let mut select = connection.prepare(
                 "SELECT * FROM calls WHERE step_s = ? AND at_s >= ? AND at_s < ? AND server = ifnull(?, server)

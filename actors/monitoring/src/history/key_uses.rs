@@ -48,7 +48,8 @@ impl Reader for Published {
 
 /// Never ends.
 pub async fn share(cluster: ClusterHandle, access: AccessHandle) {
-    let (own, published) = (Arc::new(SharedStatus::default()), Arc::new(Published::default()));
+    let own = Arc::new(SharedStatus::default());
+    let published = Arc::new(Published::default());
     own.serve(&cluster, RPC);
     let merging = async {
         let mut ticker = Ticker::new(EVERY);

@@ -343,7 +343,8 @@ impl HistoryHandle {
     }
 
     async fn write(&self) -> Result<(), HistoryError> {
-        let (mut calls, now_s) = (std::mem::take(&mut *self.0.unwritten.lock()), clock::unix_s());
+        let mut calls = std::mem::take(&mut *self.0.unwritten.lock());
+        let now_s = clock::unix_s();
         let shared = Arc::clone(&self.0);
         let rows = self.with(move |stored| {
             let offers = LazyCell::new(|| shared.offers.get().map(|offers| offers()).unwrap_or_default());
@@ -445,7 +446,8 @@ impl Actor for History {
     const KIND: &'static str = "history";
 
     async fn started(&mut self, ctx: &Context<Self>) -> Result<(), ActorError> {
-        let (cluster, changed) = (&self.history.0.cluster, Arc::<ChangedNodes>::default());
+        let cluster = &self.history.0.cluster;
+        let changed = Arc::<ChangedNodes>::default();
         ctx.spawn(
             "follow changes",
             read_all(cluster.clone(), CHANGES_RPC, changed.clone()),

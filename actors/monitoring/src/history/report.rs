@@ -105,14 +105,12 @@ impl Report {
     }
 
     pub fn add(&mut self, row: &Row) {
-        let (
-            Period {
-                step_s,
-                since_s,
-                until_s,
-            },
-            series,
-        ) = (self.period, &row.series);
+        let Period {
+            step_s,
+            since_s,
+            until_s,
+        } = self.period;
+        let series = &row.series;
         // Served requests that are no calls are only for the judge.
         if series.server.is_empty() && series.outcome == CallRecordOutcome::Answered {
             return;

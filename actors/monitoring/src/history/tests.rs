@@ -53,7 +53,8 @@ impl Node {
     }
 
     fn restart(&mut self) {
-        (self.database, self.own) = (Database::new(self.folder.path()), Self::new().own);
+        self.database = Database::new(self.folder.path());
+        self.own = Self::new().own;
     }
 
     fn count(&mut self, at_s: i64, calls: impl IntoIterator<Item = FinishedCall>) -> Vec<Row> {
@@ -85,9 +86,12 @@ fn fetch(nodes: &mut [Node], to: usize, from: usize) {
 
 #[test]
 fn all_nodes_count_each_call_once_in_any_order_of_restarts_and_exchanges() {
-    let (mut random, mut nodes, mut made) = (fastrand::Rng::with_seed(41), [(); 3].map(|()| Node::new()), 0);
+    let mut random = fastrand::Rng::with_seed(41);
+    let mut nodes = [(); 3].map(|()| Node::new());
+    let mut made = 0;
     for at_s in NOW_S - 200..NOW_S {
-        let (node, calls) = (random.usize(..3), random.u64(..40));
+        let node = random.usize(..3);
+        let calls = random.u64(..40);
         match random.u8(..10) {
             0 => nodes[node].restart(),
             1..4 => fetch(&mut nodes, node, random.usize(..3)),
@@ -117,7 +121,8 @@ fn all_nodes_count_each_call_once_in_any_order_of_restarts_and_exchanges() {
 
 #[test]
 fn a_node_that_has_all_steps_still_gets_the_trails() {
-    let (mut node, mut counts) = (Node::new(), Counts::default());
+    let mut node = Node::new();
+    let mut counts = Counts::default();
     let steps = node.count(NOW_S, [call("order", "bot", 5, None)]);
     counts.count(&call("order", "bot", 5, None));
     let trails = OwnTrails::new(steps[0].node).add(counts.latest(), NOW_S);
@@ -171,7 +176,8 @@ fn many_names_cost_detail_but_no_call_and_no_failure() {
 
 #[test]
 fn trails_reach_other_nodes_and_add_nothing_to_the_totals() {
-    let (mut nodes, mut counts) = ([(); 2].map(|()| Node::new()), Counts::default());
+    let mut nodes = [(); 2].map(|()| Node::new());
+    let mut counts = Counts::default();
     counts.count(&call("order", "bot", 7, Some("disk full")));
     let rows = OwnTrails::new(NodeId::from_ulid(ulid::Ulid(1))).add(counts.latest(), NOW_S);
     nodes[0].database.put(&rows).unwrap();

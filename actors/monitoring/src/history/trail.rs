@@ -111,7 +111,9 @@ pub fn ranked(calls: &[Calls], name_of: impl Fn(&Calls) -> String) -> Vec<(Strin
 }
 
 pub fn median_ms(calls: &[Calls]) -> u64 {
-    let (mut sorted, half, mut seen) = (calls.to_vec(), total(calls).div_ceil(2), 0);
+    let mut sorted = calls.to_vec();
+    let half = total(calls).div_ceil(2);
+    let mut seen = 0;
     sorted.sort_by_key(|calls| calls.duration_ms);
     for calls in sorted {
         seen += calls.count;
@@ -149,16 +151,18 @@ fn parts(series: &Series) -> Vec<Series> {
         None if series.outcome == CallRecordOutcome::Answered => of_tool.client.clear(),
         None => return Vec::new(),
     }
-    match series.server.is_empty() {
-        true => vec![of_client],
-        false => vec![of_client, of_tool],
+    if series.server.is_empty() {
+        vec![of_client]
+    } else {
+        vec![of_client, of_tool]
     }
 }
 
 fn owner_of(part: &Series) -> Subject {
-    match part.server.is_empty() {
-        true => Subject::new(Kind::Refused, "", &part.client),
-        false => Subject::new(Kind::Tool, &part.server, &part.tool),
+    if part.server.is_empty() {
+        Subject::new(Kind::Refused, "", &part.client)
+    } else {
+        Subject::new(Kind::Tool, &part.server, &part.tool)
     }
 }
 
@@ -249,12 +253,14 @@ impl OwnTrails {
         calls: impl Iterator<Item = (&'a Series, &'a VecDeque<End>)>,
         now_s: i64,
     ) -> Vec<Row> {
-        let (day_s, hour_s) = (now_s - now_s % TRAIL_ROW_S, now_s - now_s % HOUR_S);
+        let day_s = now_s - now_s % TRAIL_ROW_S;
+        let hour_s = now_s - now_s % HOUR_S;
         if self.hour_s - self.hour_s % TRAIL_ROW_S != day_s {
             self.trails.clear();
         }
         if self.hour_s != hour_s {
-            (self.hour_s, self.detailed_rows) = (hour_s, 0);
+            self.hour_s = hour_s;
+            self.detailed_rows = 0;
         }
         let mut new: HashMap<Series, Vec<End>> = HashMap::new();
         for (series, endings) in calls {

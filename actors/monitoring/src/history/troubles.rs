@@ -187,7 +187,8 @@ pub fn changes<'a>(
     troubles: &'a Troubles,
     now_us: i64,
 ) -> Vec<(&'a Subject, Option<&'a Trouble>)> {
-    let (mut changes, mut counts) = (Vec::new(), BTreeMap::<(Kind, bool), usize>::new());
+    let mut changes = Vec::new();
+    let mut counts = BTreeMap::<(Kind, bool), usize>::new();
     for (subject, before) in stored {
         *counts.entry((subject.kind, before.is_open())).or_default() += 1;
         if !troubles.contains_key(subject) {

@@ -118,7 +118,8 @@ impl HistoryHandle {
         if verdict.is_written.swap(true, Ordering::Relaxed) {
             return Ok(());
         }
-        let (tree, mut batch) = (&self.0.troubles, RecordBatch::default());
+        let tree = &self.0.troubles;
+        let mut batch = RecordBatch::default();
         for (subject, trouble) in changes(&verdict.stored, &verdict.troubles, now_us())
             .into_iter()
             .take(WRITTEN_AT_ONCE_MAX)
@@ -138,14 +139,13 @@ impl HistoryHandle {
                 None => tree.remove_into(&mut batch, &key),
             }
         }
-        match batch.is_empty() {
-            true => Ok(()),
-            false => {
-                self.0
-                    .store
-                    .write_records(batch, Deadline::within(WRITE_WITHIN))
-                    .await
-            }
+        if batch.is_empty() {
+            Ok(())
+        } else {
+            self.0
+                .store
+                .write_records(batch, Deadline::within(WRITE_WITHIN))
+                .await
         }
     }
 
@@ -178,7 +178,9 @@ impl HistoryHandle {
         }: &mut Stored,
     ) -> Result<Verdict, HistoryError> {
         let began = Instant::now();
-        let (now_us, all, mut steps) = (now_us(), CallHistoryQuery::default(), CallsBySubject::default());
+        let now_us = now_us();
+        let all = CallHistoryQuery::default();
+        let mut steps = CallsBySubject::default();
         let trails = match trails {
             Some(trails) => trails,
             None => {

@@ -85,7 +85,8 @@ struct Entries {
 impl Entries {
     /// The path leads to this actor from now on. A ghost makes way for it.
     fn put(&mut self, port: Arc<dyn Port>) {
-        let (id, path) = (port.record().id, port.record().path.clone());
+        let id = port.record().id;
+        let path = port.record().path.clone();
         let before = self.by_path.insert(path, id);
         if let Some(before) = before.filter(|before| self.ghosts.contains(before)) {
             self.remove(before);
@@ -247,10 +248,11 @@ impl Directory {
         let record = port.record();
         tracing::info!(actor = %record.path, %command, "command");
         if record.phase() == Phase::Stopped {
-            let supervisor = record
-                .supervisor
-                .get()
-                .filter(|_| command == ActorCommand::Restart);
+            let supervisor = if command == ActorCommand::Restart {
+                record.supervisor.get()
+            } else {
+                None
+            };
             let asked =
                 supervisor.map(|mailbox| mailbox.tell(SupervisorMessage::StartAgain(record.path.clone())));
             return match asked {

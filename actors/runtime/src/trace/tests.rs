@@ -31,7 +31,8 @@ impl SpanExporter for Exported {
 
 #[tokio::test]
 async fn the_decision_on_the_export_holds_for_the_whole_trace() {
-    let (store, exported) = (TraceStore::default(), Arc::new(Exported::default()));
+    let store = TraceStore::default();
+    let exported = Arc::new(Exported::default());
     let actor = ActorPath::new("node/a");
     assert!(store.outgoing().is_none());
     store.export_to(Arc::clone(&exported) as Arc<dyn SpanExporter>);
@@ -138,10 +139,8 @@ fn a_dropped_step_is_cancelled_and_a_long_trace_is_cut() {
 #[test]
 fn calls_of_mcp_clients_are_named_after_their_tools() {
     let store = TraceStore::default();
-    let (edge, server) = (
-        ActorPath::new("node/edge"),
-        ActorPath::new("node/upstreams/time@none"),
-    );
+    let edge = ActorPath::new("node/edge");
+    let server = ActorPath::new("node/upstreams/time@none");
     let begin = |id, actor, kind, message: &'static str| {
         let step = Step {
             actor,
@@ -212,7 +211,8 @@ async fn untraced_work_is_no_step_of_the_request() {
     let mailbox = Mailbox::new(&system, ActorPath::new("node/follower"), 8);
     let child = ChildSpec::actor(mailbox.clone(), || Follower);
     let _root = start(&system, vec![child]).await.unwrap();
-    let (edge, id) = (ActorPath::new("node/edge"), CorrelationId(7));
+    let edge = ActorPath::new("node/edge");
+    let id = CorrelationId(7);
     let work = async { mailbox.ask(Follow, soon()).await };
     let context = system
         .trace(&edge, "http", "POST /ask", id, work, |_| Outcome::Done)

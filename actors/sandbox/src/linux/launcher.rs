@@ -206,7 +206,9 @@ impl Launcher {
         let proxy_port = proxy.as_ref().map(TcpListener::local_addr).transpose();
         let proxy_port = proxy_port.doing("start the proxy")?.map(|address| address.port());
         let gate = Gate::new(hosts, once_each(on_refusal));
-        let (data, listen, on_refusal) = (self.data.clone(), gate.addresses(), Arc::clone(&gate.on_refusal));
+        let data = self.data.clone();
+        let listen = gate.addresses();
+        let on_refusal = Arc::clone(&gate.on_refusal);
         let mut layer = Layer::lock(&request, support.has_overlay).await?;
         let plan = move || {
             let home = private_folder(&request.private, "home")?;
@@ -318,7 +320,8 @@ impl Launch {
             Answer::Restricted(sockets, connection) => (sockets, connection),
             Answer::NotRestricted(reason) => return Err(reason),
         };
-        let (gate, paths) = (Arc::new(self.gate), self.plan.paths);
+        let gate = Arc::new(self.gate);
+        let paths = self.plan.paths;
         let serving = network::serve(Arc::clone(&gate), sockets, self.proxy).doing("connect the sandbox")?;
         Ok(Running {
             support: self.plan.support,

@@ -56,10 +56,8 @@ impl Plan {
 
 /// The first byte, and the sockets that come with it.
 fn receive(stream: impl AsFd) -> io::Result<(Vec<u8>, Vec<OwnedFd>)> {
-    let (mut byte, mut space) = (
-        [0],
-        [MaybeUninit::uninit(); rustix::cmsg_space!(ScmRights(SOCKETS_MAX))],
-    );
+    let mut byte = [0];
+    let mut space = [MaybeUninit::uninit(); rustix::cmsg_space!(ScmRights(SOCKETS_MAX))];
     let mut control = RecvAncillaryBuffer::new(&mut space);
     let received = recvmsg(
         stream,

@@ -79,9 +79,10 @@ impl Layer {
 
     /// One overlay does not see what another one changes, and copies are of one version.
     fn can_be_shared(&self, request: &Request) -> bool {
-        match self.has_overlay {
-            true => fs::read_dir(&self.folder).is_ok_and(|mut entries| entries.next().is_none()),
-            false => !request.may_copy_package || self.is_filled(),
+        if self.has_overlay {
+            fs::read_dir(&self.folder).is_ok_and(|mut entries| entries.next().is_none())
+        } else {
+            !request.may_copy_package || self.is_filled()
         }
     }
 
@@ -170,9 +171,10 @@ impl Layer {
     fn hidden_files(&self, found: &[(PathBuf, Metadata)]) -> Option<String> {
         let mut hiding = found.iter().filter(|(path, metadata)| {
             let original = || self.package.join(path).symlink_metadata();
-            match metadata.is_dir() {
-                true => original().is_ok_and(|original| !original.is_dir()),
-                false => is_written(path, metadata) && original().is_ok(),
+            if metadata.is_dir() {
+                original().is_ok_and(|original| !original.is_dir())
+            } else {
+                is_written(path, metadata) && original().is_ok()
             }
         });
         let (first, _) = hiding.next()?;
@@ -190,7 +192,8 @@ impl Layer {
             fs::remove_file(&self.record)?;
         }
         for (path, metadata) in found.iter().rev() {
-            let (is_copy, path) = (is_copy(path, metadata), self.folder.join(path));
+            let is_copy = is_copy(path, metadata);
+            let path = self.folder.join(path);
             if metadata.is_dir() {
                 // Most folders lack the attribute, and a folder with written files stays.
                 let _ = lremovexattr(&path, "user.overlay.opaque");

@@ -201,7 +201,10 @@ impl Paths {
 
     /// Makes a program or script readable, with its package and its interpreter.
     fn imply_program(&mut self, program: &Path, search_path: &str, depth: usize) {
-        let Some(real) = self.resolve(program).filter(|_| depth > 0) else {
+        if depth <= 0 {
+            return;
+        }
+        let Some(real) = self.resolve(program) else {
             return;
         };
         self.imply(&real);
@@ -216,7 +219,9 @@ impl Paths {
 
     /// The path without links; `None` if it does not exist. Remembers the links.
     fn resolve(&mut self, path: &Path) -> Option<PathBuf> {
-        let (mut real, mut rest, mut links) = (PathBuf::new(), path.to_owned(), Vec::new());
+        let mut real = PathBuf::new();
+        let mut rest = path.to_owned();
+        let mut links = Vec::new();
         while let Some(component) = rest.components().next() {
             let mut after: PathBuf = rest.components().skip(1).collect();
             match component {
@@ -225,7 +230,10 @@ impl Paths {
                 name => real.push(name),
             }
             if fs::symlink_metadata(&real).ok()?.is_symlink() {
-                let target = fs::read_link(&real).ok().filter(|_| links.len() < LINKS_MAX)?;
+                let target = fs::read_link(&real).ok()?;
+                if links.len() >= LINKS_MAX {
+                    return None;
+                }
                 after = target.join(after);
                 links.push((real.clone(), target));
                 real.pop();
@@ -241,9 +249,10 @@ impl Paths {
         let granted = self.granted.iter().map(|(path, access)| (path, *access));
         // A rule also holds for the allowed paths that are mounted in its folder.
         let temporary = self.temporary.keys().map(|folder| {
-            match self.shared.iter().any(|path| path.starts_with(folder)) {
-                true => (folder, Access::Write),
-                false => (folder, Access::Own),
+            if self.shared.iter().any(|path| path.starts_with(folder)) {
+                (folder, Access::Write)
+            } else {
+                (folder, Access::Own)
             }
         });
         let package = self.overlay.iter().map(|overlay| (&overlay.package, Access::Own));

@@ -31,7 +31,8 @@ pub(super) fn provide(
             paths.temporary.insert(place.into(), folder);
         }
     }
-    let (mut folder, mut link) = (PathBuf::from("/tmp"), None);
+    let mut folder = PathBuf::from("/tmp");
+    let mut link = None;
     if !paths.temporary.contains_key(&folder) {
         folder = scratch.join("tmp");
         paths.grant(&folder, Access::Own);
@@ -46,10 +47,8 @@ pub(super) fn provide(
             .map(|link| link.into_temp_path());
     }
     // A package tool has only the node's value.
-    if let Some(own) = request
-        .env
-        .get(VARIABLE)
-        .filter(|_| request.installs_in.is_none())
+    if let Some(own) = request.env.get(VARIABLE)
+        && request.installs_in.is_none()
     {
         let real = Path::new(own).canonicalize().unwrap_or_else(|_| own.into());
         if paths.temporary.contains_key(&real) || paths.access(&real) >= Some(Access::Write) {

@@ -74,12 +74,11 @@ impl Catalogs {
     }
 
     async fn follow_changes(self: Arc<Self>) {
-        let (mut changes, mut failures) = (
-            self.parts
-                .store
-                .follow(&[self.records.name(), self.requests.name()]),
-            0,
-        );
+        let mut changes = self
+            .parts
+            .store
+            .follow(&[self.records.name(), self.requests.name()]);
+        let mut failures = 0;
         loop {
             self.count_requests();
             failures = if self.follow().await { 0 } else { failures + 1 };
@@ -93,7 +92,8 @@ impl Catalogs {
 
     /// Each catalogue has its own task, because a slow registry can take hours.
     async fn refresh_when_due(self: Arc<Self>) {
-        let (mut changes, mut tasks) = (self.records.follow(), JoinSet::new());
+        let mut changes = self.records.follow();
+        let mut tasks = JoinSet::new();
         let mut attempts: HashMap<ServerName, Attempt> = HashMap::new();
         loop {
             let has_steps = self.all().any(|(_, record)| record.unread.is_some());
@@ -102,7 +102,8 @@ impl Catalogs {
                 () = tokio::time::sleep(if has_steps { STEP_PAUSE } else { LOOK_EVERY }) => {}
             }
             while tasks.try_join_next().is_some() {}
-            let (records, leads): (HashMap<_, _>, _) = (self.all().collect(), self.parts.cluster.leads());
+            let records: HashMap<_, _> = self.all().collect();
+            let leads = self.parts.cluster.leads();
             attempts.retain(|name, attempt| {
                 let stays = records
                     .get(name)
@@ -113,16 +114,21 @@ impl Catalogs {
                 stays
             });
             for (name, record) in records {
-                let Some(how) = self.due(&record, attempts.get(&name)).filter(|_| leads) else {
+                if !leads {
+                    continue;
+                }
+                let Some(how) = self.due(&record, attempts.get(&name)) else {
                     continue;
                 };
-                let (catalogs, catalog) = (Arc::clone(&self), name.clone());
+                let catalogs = Arc::clone(&self);
+                let catalog = name.clone();
                 let task = tasks.spawn(async move {
                     if let Err(error) = catalogs.update(&catalog, None, how).await {
                         tracing::warn!(%catalog, %error, "cannot refresh a catalogue");
                     }
                 });
-                let (source, began) = (record.source, Instant::now());
+                let source = record.source;
+                let began = Instant::now();
                 attempts.insert(name, Attempt { source, began, task });
             }
         }
@@ -148,9 +154,10 @@ impl Catalogs {
         // After a failure the changes come first, so that a list that keeps failing does not hold them up.
         let is_whole_due =
             record.error.is_none() && record.read_whole_at.is_none_or(|at| is_older(at, WHOLE_EVERY));
-        match is_whole_due || record.entries <= SMALL_ENTRIES_MAX {
-            true => Some(Refresh::Whole),
-            false => Some(Refresh::Changes),
+        if is_whole_due || record.entries <= SMALL_ENTRIES_MAX {
+            Some(Refresh::Whole)
+        } else {
+            Some(Refresh::Changes)
         }
     }
 }

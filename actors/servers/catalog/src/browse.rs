@@ -49,7 +49,9 @@ impl Catalogs {
     /// When the disk fails.
     pub fn search(&self, query: &PageQuery) -> Result<Page<CatalogEntry>, CatalogError> {
         let words = query.search.as_deref().unwrap_or_default().trim();
-        let (catalogs, lower_case, mut hits) = (self.opened(None), words.to_lowercase(), Vec::new());
+        let catalogs = self.opened(None);
+        let lower_case = words.to_lowercase();
+        let mut hits = Vec::new();
         for catalog in &catalogs {
             let Some(copy) = &catalog.copy else { continue };
             let scores = if words.is_empty() {
@@ -58,7 +60,8 @@ impl Catalogs {
                 copy.index.scores(words)
             };
             for (found, mut score) in Found::all_of(catalog).zip(scores) {
-                let (entry, is_of_publisher) = (found.entry, found.is_published_by(words));
+                let entry = found.entry;
+                let is_of_publisher = found.is_published_by(words);
                 if is_named(&entry.name, words) {
                     score = (score + 1.0) * 4.0;
                 }
@@ -100,7 +103,9 @@ impl Catalogs {
     fn listed(&self, found: Found, version: &Version) -> Result<(CatalogEntry, Line), CatalogError> {
         let line = found.copy.line(version);
         let line = line.map_err(|error| CatalogError::Unreadable(error.to_string()))?;
-        let (catalog, manifest, registry) = (&found.catalog.name, &line.manifest, self.parts.registry.view());
+        let catalog = &found.catalog.name;
+        let manifest = &line.manifest;
+        let registry = self.parts.registry.view();
         let installed = registry.entries().filter(|server| {
             let origin = server.operation.origin.as_ref();
             origin.is_some_and(|origin| origin.entry == manifest.name && origin.catalog == *catalog)
@@ -195,10 +200,8 @@ impl Catalogs {
             let origin = server.operation.origin.as_ref()?;
             let record = self.records.get(origin.catalog.as_str()).ok()??;
             let catalog = self.open(origin.catalog.clone(), &record);
-            let (entry, version) = (
-                catalog.copy.as_ref()?.entry(&origin.entry),
-                &origin.installed.version,
-            );
+            let entry = catalog.copy.as_ref()?.entry(&origin.entry);
+            let version = &origin.installed.version;
             let latest = entry
                 .filter(|entry| !entry.is_deleted())
                 .map(|entry| entry.latest().version.to_string());

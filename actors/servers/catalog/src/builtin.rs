@@ -95,7 +95,8 @@ mod tests {
         let copy = in_memory(&RECIPES, true).unwrap();
         assert!(copy.count() >= 25);
         for entry in &copy.entries {
-            let (name, manifest) = (&entry.name, copy.line(entry.latest()).unwrap().manifest);
+            let name = &entry.name;
+            let manifest = copy.line(entry.latest()).unwrap().manifest;
             let recipe = manifest
                 .recipe()
                 .unwrap_or_else(|| panic!("{name}: no valid recipe"));

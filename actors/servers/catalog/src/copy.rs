@@ -81,7 +81,9 @@ pub(super) struct Identity {
 impl Copy {
     pub fn open(mut storage: Box<dyn Storage>, is_builtin: bool) -> io::Result<Self> {
         storage.rewind()?;
-        let (mut entries, mut index, mut start) = (Vec::<Entry>::new(), IndexBuilder::default(), 0);
+        let mut entries = Vec::<Entry>::new();
+        let mut index = IndexBuilder::default();
+        let mut start = 0;
         for line in BufReader::new(&mut storage).split(b'\n') {
             let line = line?;
             let head: Line<Identity> = serde_json::from_slice(&line)?;

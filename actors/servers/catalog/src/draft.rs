@@ -103,7 +103,8 @@ impl Draft {
 
     /// Equal versions give an equal file, which other nodes need not fetch.
     pub fn write_to(mut self, file: impl Write) -> io::Result<()> {
-        let (mut file, mut bytes) = (BufWriter::new(file), 0);
+        let mut file = BufWriter::new(file);
+        let mut bytes = 0;
         for mut versions in self.versions.into_values() {
             // The last arrival of a version counts.
             versions.reverse();

@@ -71,7 +71,8 @@ impl Index {
     pub fn scores(&self, query: &str) -> Vec<f32> {
         let mut words = terms(query);
         words.truncate(QUERY_TERMS_MAX);
-        let (mut scores, mut found) = (vec![0.0; self.entries], vec![0_u8; self.entries]);
+        let mut scores = vec![0.0; self.entries];
+        let mut found = vec![0_u8; self.entries];
         for (position, word) in words.iter().enumerate() {
             let completions = if position + 1 == words.len() {
                 COMPLETIONS_MAX

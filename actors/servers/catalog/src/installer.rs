@@ -176,7 +176,12 @@ impl Catalogs {
             missing,
             ..
         } = installation;
-        let Some(transport) = operation.transport.as_ref().filter(|_| missing.is_empty()) else {
+        let complete = if missing.is_empty() {
+            operation.transport.as_ref()
+        } else {
+            None
+        };
+        let Some(transport) = complete else {
             let options: Vec<_> = missing
                 .iter()
                 .map(|input| format!("--set {}=VALUE", input.name))

@@ -129,7 +129,8 @@ impl CatalogRecord {
 /// # Errors
 /// When the store fails.
 pub fn first_records(store: &Store) -> Result<RecordBatch, StoreError> {
-    let (mut batch, (records, _)) = (RecordBatch::default(), open_trees(store));
+    let mut batch = RecordBatch::default();
+    let (records, _) = open_trees(store);
     records.put_into(&mut batch, BUILTIN_CATALOG, &CatalogRecord::builtin())?;
     Ok(batch)
 }

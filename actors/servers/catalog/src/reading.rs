@@ -89,7 +89,8 @@ impl Catalogs {
         self.follow().await;
         let not_found = || CatalogError::NotFound(name.to_string());
         let known = self.records.get_versioned(name.as_str())?.ok_or_else(not_found)?;
-        let (earlier, replaces) = (known.value, Some(known.version));
+        let earlier = known.value;
+        let replaces = Some(known.version);
         if earlier.is_builtin {
             return Ok(self.shown(name.clone(), earlier));
         }
@@ -137,7 +138,8 @@ impl Catalogs {
         earlier: Option<&CatalogRecord>,
         how: Refresh,
     ) -> Result<(CatalogRecord, Draft), String> {
-        let (mut record, mut draft) = (CatalogRecord::new(Some(source.clone())), self.new_draft()?);
+        let mut record = CatalogRecord::new(Some(source.clone()));
+        let mut draft = self.new_draft()?;
         let mut start = Position::start_of(Pass::Latest);
         record.read_whole_at = Some(record.refreshed_at);
         let earlier = earlier.filter(|earlier| !source.is_file() && self.loaded(&earlier.copy).is_some());
@@ -145,12 +147,15 @@ impl Catalogs {
             let mut only = None;
             if let Some(position) = &earlier.unread {
                 start = position.clone();
-                (record.refreshed_at, record.read_whole_at) = (earlier.refreshed_at, earlier.read_whole_at);
-                (draft.skipped, draft.skipped_reason) = (earlier.skipped, earlier.skipped_reason.clone());
+                record.refreshed_at = earlier.refreshed_at;
+                record.read_whole_at = earlier.read_whole_at;
+                draft.skipped = earlier.skipped;
+                draft.skipped_reason = earlier.skipped_reason.clone();
             } else if how == Refresh::Changes {
                 start = Position::start_of(Pass::Changes(earlier.refreshed_at));
                 record.read_whole_at = earlier.read_whole_at;
-                (record.skipped, record.skipped_reason) = (earlier.skipped, earlier.skipped_reason.clone());
+                record.skipped = earlier.skipped;
+                record.skipped_reason = earlier.skipped_reason.clone();
             } else {
                 start = Position::start_of(Pass::Deletions(earlier.refreshed_at));
                 only = Some(OfficialStatus::Deleted);
@@ -201,7 +206,8 @@ impl Catalogs {
     ) -> Result<Catalog, CatalogError> {
         let _changing = self.changing.lock().await;
         let (id, copy, _pinned) = self.keep_draft(draft).await.map_err(CatalogError::Unreadable)?;
-        (record.copy, record.entries) = (id, copy.count());
+        record.copy = id;
+        record.entries = copy.count();
         self.write(name, &record, replaces).await?;
         self.serve(name, &record, copy);
         Ok(self.shown(name.clone(), record))
@@ -220,7 +226,8 @@ fn checked(mut record: CatalogRecord, draft: Draft) -> Result<(CatalogRecord, Dr
         ));
     }
     if draft.skipped >= record.skipped {
-        (record.skipped, record.skipped_reason) = (draft.skipped, draft.skipped_reason.clone());
+        record.skipped = draft.skipped;
+        record.skipped_reason = draft.skipped_reason.clone();
     }
     Ok((record, draft))
 }

@@ -55,9 +55,11 @@ impl Source {
             _ => format!("{path}/v0.1/servers"),
         });
         let template = |(name, value): (String, ClearText)| {
-            let template = SecretTemplate::new(value.expose())
-                .ok()
-                .filter(|_| value.is_template());
+            let template = if value.is_template() {
+                SecretTemplate::new(value.expose()).ok()
+            } else {
+                None
+            };
             let advice = "must refer to a secret, as in \"Bearer ${secret:NAME}\"; store it with `troupe secret set NAME`";
             Ok((
                 name.clone(),
@@ -96,9 +98,10 @@ impl Source {
         }
         let headers = http_client::headers_of(&values)?;
         // Without credentials, a download may move to another host.
-        let client = match is_file(&url) && headers.is_empty() {
-            true => http_client::for_download(&url)?,
-            false => http_client::for_address(&url)?,
+        let client = if is_file(&url) && headers.is_empty() {
+            http_client::for_download(&url)?
+        } else {
+            http_client::for_address(&url)?
         };
         if is_file(&url) {
             let content = get(&client, &url, &headers, false)
@@ -116,7 +119,8 @@ impl Source {
         loop {
             if at == Position::start_of(Pass::All) {
                 // This pass meets the invalid versions again.
-                (draft.skipped, draft.skipped_reason) = (0, None);
+                draft.skipped = 0;
+                draft.skipped_reason = None;
             }
             let cursor = match at.page(&client, &url, &headers, has_answered).await {
                 Ok(ListPage { entries, cursor }) => {

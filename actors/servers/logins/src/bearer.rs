@@ -357,7 +357,8 @@ impl Bearer {
 
     /// Replaces the current login. The new one is not stored yet.
     fn put(&self, login: Login) {
-        let (sealed, kept) = (login.sealed(), self.held.lock().kept.clone());
+        let sealed = login.sealed();
+        let kept = self.held.lock().kept.clone();
         self.take(login, &sealed, &kept);
     }
 
@@ -435,7 +436,8 @@ impl Bearer {
         if is_same(&found, &held.sealed) {
             return VaultLookup::Known;
         }
-        let (ours, theirs) = (held.login.id(), login.id());
+        let ours = held.login.id();
+        let theirs = login.id();
         if theirs.lineage == ours.lineage && theirs.received_at_s < ours.received_at_s {
             // This node has a newer token that is not stored yet.
             return VaultLookup::Known;

@@ -215,7 +215,9 @@ impl Logins {
         if let Some(refusal) = found.refusal_of(&request, target).await {
             return Err(refused(refusal));
         }
-        let (mut manager, store, authority) = (found.manager, found.store, found.authority);
+        let mut manager = found.manager;
+        let store = found.store;
+        let authority = found.authority;
         let is_confirmed = |shared: &Login| shared.assume_pkce && shared.is_from(&authority);
         let assume_pkce = request.assume_pkce || shared.as_ref().is_some_and(is_confirmed);
         if request.grant == LoginGrant::ClientCredentials {
@@ -433,9 +435,12 @@ async fn register(
         .configure_client(unregistered.with_application_type(application_type(redirect_uri)))
         .map_err(|error| refused(in_short(&error)))?;
     let registered = manager.register_client(CLIENT_NAME, redirect_uri, scopes).await;
-    registered.map_err(|error| match is_assumed {
-        true => refused(no_authorization_server(server, &error)),
-        false => refused(not_registered(server, redirect_uri, &error)),
+    registered.map_err(|error| {
+        if is_assumed {
+            refused(no_authorization_server(server, &error))
+        } else {
+            refused(not_registered(server, redirect_uri, &error))
+        }
     })
 }
 

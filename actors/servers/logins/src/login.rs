@@ -179,7 +179,7 @@ pub(super) async fn discover(
         has_pkce,
         is_assumed,
         omits_resource,
-        refusal: refusal.filter(|_| is_assumed),
+        refusal: if is_assumed { refusal } else { None },
     })
 }
 
@@ -210,10 +210,14 @@ pub async fn has_authorization_server(target: &LoginTarget) -> bool {
 pub(super) fn state_of(sealed: &SecretString) -> Option<ServerLoginState> {
     let login: Login = serde_json::from_str(sealed.expose_secret()).ok()?;
     let cannot_renew = !login.is_unattended() && !login.token()["refresh_token"].is_string();
-    let ends_at = login.validity().filter(|_| cannot_renew).map(|validity| {
-        let ends_at_s = login.received_at_s().saturating_add(validity.lifetime.as_secs());
-        Timestamp::from_unix_ms(i64::try_from(ends_at_s.saturating_mul(1_000)).unwrap_or(i64::MAX))
-    });
+    let ends_at = if cannot_renew {
+        login.validity().map(|validity| {
+            let ends_at_s = login.received_at_s().saturating_add(validity.lifetime.as_secs());
+            Timestamp::from_unix_ms(i64::try_from(ends_at_s.saturating_mul(1_000)).unwrap_or(i64::MAX))
+        })
+    } else {
+        None
+    };
     Some(ServerLoginState {
         received_at_s: Some(login.received_at_s()),
         cannot_renew,

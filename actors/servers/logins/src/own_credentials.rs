@@ -14,7 +14,8 @@ pub(super) fn config_of(
     client: &OAuthClientConfig,
     server_url: &str,
 ) -> Result<ClientCredentialsConfig, AuthError> {
-    let (client_id, scopes) = (client.client_id.clone(), client.scopes.clone());
+    let client_id = client.client_id.clone();
+    let scopes = client.scopes.clone();
     let resource = Some(server_url.to_owned());
     let secret = client.client_secret.clone().unwrap_or_default();
     if !secret.trim_start().starts_with(KEY_BEGINS) {

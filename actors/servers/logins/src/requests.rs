@@ -68,7 +68,7 @@ impl Requests {
         let own = Url::parse(&self.target.url).ok()?;
         let forbidden = self.forbidden.lock();
         let of_metadata = forbidden.iter().find(|url| **url != own);
-        let url = of_metadata.or(forbidden.first().filter(|_| !has_challenge))?;
+        let url = of_metadata.or(if !has_challenge { forbidden.first() } else { None })?;
         Some(discovery_failed(url, "HTTP 403 Forbidden"))
     }
 

@@ -194,11 +194,13 @@ fn logged_in(token: &str) -> Arc<InMemoryVault> {
 
 #[tokio::test(start_paused = true)]
 async fn several_holders_on_several_nodes_use_a_refresh_token_once() {
-    let (kept, authority) = (logged_in("first"), Arc::new(Authority::new()));
+    let kept = logged_in("first");
+    let authority = Arc::new(Authority::new());
     let nodes = [0, 1, 2].map(|turn| node(&kept, &authority, turn));
     let mut bearers = Vec::new();
     for node in &nodes {
-        let (one, other) = (bearer_of(node).await, bearer_of(node).await);
+        let one = bearer_of(node).await;
+        let other = bearer_of(node).await;
         assert!(Arc::ptr_eq(&one, &other), "connections of one node share a token");
         bearers.extend([one, other]);
     }
@@ -211,7 +213,8 @@ async fn several_holders_on_several_nodes_use_a_refresh_token_once() {
 
 #[tokio::test(start_paused = true)]
 async fn if_a_node_misses_its_turn_the_next_one_renews() {
-    let (kept, authority) = (logged_in("first"), Arc::new(Authority::new()));
+    let kept = logged_in("first");
+    let authority = Arc::new(Authority::new());
     let third = node(&kept, &authority, 2);
     let bearer = bearer_of(&third).await;
     let refused = bearer.header();
@@ -249,7 +252,8 @@ async fn a_renewal_does_not_overwrite_a_newer_login() {
 
 #[tokio::test(start_paused = true)]
 async fn a_token_that_could_not_be_stored_is_stored_later_even_without_users() {
-    let (kept, authority) = (logged_in("first"), Arc::new(Authority::new()));
+    let kept = logged_in("first");
+    let authority = Arc::new(Authority::new());
     kept.failures.store(3, Ordering::SeqCst);
     let node = node(&kept, &authority, 0);
     let bearer = bearer_of(&node).await;
@@ -303,7 +307,8 @@ async fn pauses_between_renewals_grow_while_the_authorization_server_is_down() {
 
 #[tokio::test(start_paused = true)]
 async fn no_token_appears_in_a_log_even_if_it_is_newer_than_the_connection() {
-    let (kept, authority) = (logged_in("the-first-one"), Arc::new(Authority::new()));
+    let kept = logged_in("the-first-one");
+    let authority = Arc::new(Authority::new());
     let node = node(&kept, &authority, 0);
     let bearer = bearer_of(&node).await;
     let log = Arc::new(LogRing::default());
@@ -315,7 +320,8 @@ async fn no_token_appears_in_a_log_even_if_it_is_newer_than_the_connection() {
 
 #[tokio::test(start_paused = true)]
 async fn missing_scopes_are_requested_by_the_next_login() {
-    let (kept, authority) = (logged_in("first"), Arc::new(Authority::new()));
+    let kept = logged_in("first");
+    let authority = Arc::new(Authority::new());
     let node = node(&kept, &authority, 0);
     let bearer = bearer_of(&node).await;
     let scopes = ["mcp:write", "mcp:write"].map(str::to_owned);
@@ -335,7 +341,8 @@ async fn missing_scopes_are_requested_by_the_next_login() {
 async fn a_login_with_client_credentials_requests_missing_scopes_once() {
     let mut login = serde_json::to_value(login("first", 1, now_s() - 100)).unwrap();
     login["grant"] = "client_credentials".into();
-    let (kept, authority) = (Arc::new(InMemoryVault::default()), Arc::new(Authority::new()));
+    let kept = Arc::new(InMemoryVault::default());
+    let authority = Arc::new(Authority::new());
     kept.put(&serde_json::from_value(login).unwrap());
     let node = node(&kept, &authority, 0);
     let bearer = bearer_of(&node).await;

@@ -285,9 +285,10 @@ pub fn connection_cause(cause: &dyn Error) -> String {
 
 /// Adds the remedy to the cause of a failed connection to a registered server.
 pub fn with_remedy(cause: String) -> String {
-    match cause.contains("UnknownIssuer") || cause.contains("CaUsedAsEndEntity") {
-        true => format!("{cause}; to trust the server's authority or its own certificate, set --ca-file"),
-        false => cause,
+    if cause.contains("UnknownIssuer") || cause.contains("CaUsedAsEndEntity") {
+        format!("{cause}; to trust the server's authority or its own certificate, set --ca-file")
+    } else {
+        cause
     }
 }
 

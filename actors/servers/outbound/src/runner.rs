@@ -95,7 +95,9 @@ impl Runner {
             "uvx" => (Tool::Uv, &["--from"]),
             _ => return None,
         };
-        let (mut options, mut packages, mut words) = (Vec::new(), Vec::new(), args.iter().cloned());
+        let mut options = Vec::new();
+        let mut packages = Vec::new();
+        let mut words = args.iter().cloned();
         let mut unknown = None;
         let target = loop {
             let word = words.next()?;
@@ -119,9 +121,10 @@ impl Runner {
                 options.extend((has_next == Some(true)).then(|| words.next()).flatten());
             }
         };
-        let (packages, program) = match packages.is_empty() {
-            true => (vec![target], None),
-            false => (packages, Some(target)),
+        let (packages, program) = if packages.is_empty() {
+            (vec![target], None)
+        } else {
+            (packages, Some(target))
         };
         let args = words.collect();
         Some(Self {
@@ -137,9 +140,10 @@ impl Runner {
     /// Why the command line cannot be installed, and what to do.
     pub fn refusal(&self) -> Option<String> {
         let option = self.unknown.as_deref()?;
-        let remedy = match UNSUPPORTED.contains(&option) {
-            true => "remove it".to_owned(),
-            false => format!("write it as {option}=VALUE, or move it to the settings of npm or uv"),
+        let remedy = if UNSUPPORTED.contains(&option) {
+            "remove it".to_owned()
+        } else {
+            format!("write it as {option}=VALUE, or move it to the settings of npm or uv")
         };
         Some(format!(
             "the sandbox does not understand the option {option}; {remedy}"

@@ -185,10 +185,8 @@ mod tests {
 
     #[test]
     fn locations_outside_registries_stay_unless_they_may_be_private() {
-        let (git, file) = (
-            "git+ssh://git@git.example/b.git#1f",
-            "https://files.example/b.tgz",
-        );
+        let git = "git+ssh://git@git.example/b.git#1f";
+        let file = "https://files.example/b.tgz";
         assert!(npm_lock("^1", "github:x/b", git).unwrap().contains(git));
         assert_eq!(npm_lock("^1", file, file).unwrap().matches(file).count(), 2);
         let private = "https://files.example/b.tgz?token=1";

@@ -38,7 +38,8 @@ enum Chore {
 pub(crate) async fn run(shared: Arc<Shared>) {
     let mut epochs = shared.cluster.epochs();
     let mut ticks = Ticker::immediate(LOOK_EVERY);
-    let (mut running, mut begun) = (FuturesUnordered::new(), HashSet::new());
+    let mut running = FuturesUnordered::new();
+    let mut begun = HashSet::new();
     let mut tidy_at = Instant::now();
     loop {
         tokio::select! {
@@ -57,7 +58,8 @@ pub(crate) async fn run(shared: Arc<Shared>) {
             tidy_at = Instant::now() + TIDY_EVERY;
             shared.forget_removed_servers();
         }
-        let (membership, registry) = (shared.cluster.membership(), shared.registry.view());
+        let membership = shared.cluster.membership();
+        let registry = shared.registry.view();
         for (server, placement) in membership.placements.iter() {
             let Some(entry) = registry.entry(server) else {
                 continue;

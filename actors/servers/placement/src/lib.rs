@@ -123,7 +123,8 @@ impl PlacementHandle {
     /// # Errors
     /// When this node's disk fails, or no majority takes the change.
     pub async fn sweep(&self) -> Result<(), PlacementError> {
-        let (servers, mut copies) = (self.sandboxed_servers(), Vec::new());
+        let servers = self.sandboxed_servers();
+        let mut copies = Vec::new();
         for name in &servers {
             copies.push(self.0.hasten_copy(name));
         }
@@ -141,7 +142,8 @@ impl PlacementHandle {
     }
 
     fn sandboxed_servers(&self) -> Vec<ServerName> {
-        let (membership, registry) = (self.0.cluster.membership(), self.0.registry.view());
+        let membership = self.0.cluster.membership();
+        let registry = self.0.registry.view();
         let mut servers = Vec::new();
         for (server, _) in membership.placements.iter() {
             let entry = registry

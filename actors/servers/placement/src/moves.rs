@@ -36,7 +36,8 @@ impl Shared {
         to: &[NodeId],
         reason: &str,
     ) -> (Severity, String) {
-        let (from, to) = (self.names_of(from), self.names_of(to));
+        let from = self.names_of(from);
+        let to = self.names_of(to);
         let text = format!("{} moved from {from} to {to}: {reason}.", needs.name);
         match needs.local_files() {
             Some(_) => (
@@ -126,7 +127,8 @@ impl Shared {
     pub async fn move_server(&self, name: &ServerName, request: &ServerMove) -> Result<(), PlacementError> {
         let deadline = Deadline::within(MOVE_WITHIN);
         self.registry.linearized_view(deadline).await?;
-        let ((needs, _), membership) = (self.placed(name)?, self.cluster.membership());
+        let (needs, _) = self.placed(name)?;
+        let membership = self.cluster.membership();
         if needs.is_stateless {
             return Err(PlacementError::Stateless(name.clone()));
         }
@@ -143,7 +145,8 @@ impl Shared {
         ended.map_err(|_| PlacementError::StillMoving(name.clone()))??;
         let (_, placement) = self.placed(name)?;
         if placement.nodes != [to] {
-            let (server, reason) = (name.clone(), placement.reason.clone());
+            let server = name.clone();
+            let reason = placement.reason.clone();
             return Err(PlacementError::MoveFailed { server, reason });
         }
         Ok(())
@@ -167,7 +170,9 @@ impl Shared {
         if member.state != MemberState::Up {
             return Err(unfit(format!("that node is {}", member.state)));
         }
-        if let Some(on) = needs.on.as_ref().filter(|_| !needs.allows(member, membership)) {
+        if let Some(on) = needs.on.as_ref()
+            && !needs.allows(member, membership)
+        {
             return Err(unfit(format!(
                 "that node does not match --on {on}; change --on first"
             )));
@@ -199,16 +204,18 @@ impl Shared {
         to: NodeId,
         leaves_files: bool,
     ) -> Result<(), PlacementError> {
-        let (server, from) = (needs.name.clone(), placement.nodes[0]);
+        let server = needs.name.clone();
+        let from = placement.nodes[0];
         if let Some(moving) = &placement.moving {
             let node = self.cluster.name_of(moving.to);
             return Err(PlacementError::Moving { server, node });
         }
         let membership = self.cluster.membership();
-        let left_behind = needs
-            .local_files()
-            .filter(|_| from != to)
-            .map(|files| files.to_string());
+        let left_behind = if from != to {
+            needs.local_files().map(|files| files.to_string())
+        } else {
+            None
+        };
         let left_behind = left_behind.or_else(|| needs.home_out_of_reach(&membership).map(str::to_owned));
         if let Some(reason) = left_behind {
             if !leaves_files {

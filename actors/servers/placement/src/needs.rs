@@ -69,11 +69,11 @@ impl Needs {
             is_enabled: operation.enabled,
             on: operation.on.clone(),
             is_stateless: operation.stateless,
-            replicas: operation
-                .replicas
-                .filter(|_| operation.stateless)
-                .unwrap_or(1)
-                .max(1) as usize,
+            replicas: if operation.stateless {
+                operation.replicas.unwrap_or(1).max(1)
+            } else {
+                1
+            } as usize,
             is_sandboxed: sandbox.is_some(),
             has_write_path: sandbox.is_some_and(|sandbox| !sandbox.allow_write.is_empty()),
             is_shared: operation.sharing.is_shared() && operation.accounts.are_shared(),
@@ -143,9 +143,11 @@ impl Needs {
         let trouble = self.files.as_ref().and_then(|files| files.trouble.as_ref());
         let is_too_large = self.is_carried() && trouble == Some(&Trouble::TooLarge);
         let has_started = !self.is_sandboxed || self.files.is_some();
-        let local = self
-            .local_files()
-            .filter(|_| self.stays_with_files && has_started);
+        let local = if self.stays_with_files && has_started {
+            self.local_files()
+        } else {
+            None
+        };
         local.or(is_too_large.then_some(LocalFiles::TooLarge))
     }
 

@@ -46,7 +46,8 @@ struct Silence {
 
 /// Never returns.
 pub(crate) async fn run(shared: Arc<Shared>) {
-    let (mut epochs, mut servers) = (shared.cluster.epochs(), shared.registry.subscribe());
+    let mut epochs = shared.cluster.epochs();
+    let mut servers = shared.registry.subscribe();
     let mut planner = Planner {
         up_since: BTreeMap::new(),
         resting: Resting::new(shared.cluster.membership()),
@@ -123,9 +124,11 @@ impl Planner {
         let mut are_all_settled = true;
         for (needs, reports) in servers.iter().zip(&reports) {
             let before = current(needs);
-            before
-                .filter(|_| needs.is_enabled)
-                .inspect(|before| loads.remove(before));
+            if needs.is_enabled
+                && let Some(before) = before
+            {
+                loads.remove(before);
+            }
             let plan = Plan {
                 needs,
                 membership: &membership,
@@ -135,10 +138,11 @@ impl Planner {
                 now: clock::now(),
             };
             let after = plan.next(before);
-            after
-                .as_ref()
-                .filter(|_| needs.is_enabled)
-                .inspect(|after| loads.add(after));
+            if needs.is_enabled
+                && let Some(after) = &after
+            {
+                loads.add(after);
+            }
             let have_all_reported = membership
                 .eligible()
                 .all(|member| reports.contains_key(&member.id));
@@ -252,7 +256,8 @@ impl Planner {
             .await?;
         let mut announcing = Vec::new();
         for ((needs, before, after), change) in planned.iter().zip(&changes) {
-            if let Some(before) = before.filter(|_| shared.took_effect(change))
+            if let Some(before) = before
+                && shared.took_effect(change)
                 && let Some((severity, text)) = self.event(needs, before, after)
             {
                 announcing.push(shared.announce(&needs.name, severity, text));
@@ -264,14 +269,15 @@ impl Planner {
 
     /// The target of a planned move announces that one.
     fn event(&self, needs: &Needs, before: &Placement, after: &Placement) -> Option<(Severity, String)> {
-        let (from, to) = (before.distinct_nodes(), after.distinct_nodes());
+        let from = before.distinct_nodes();
+        let to = after.distinct_nodes();
         if from != to {
             return Some(self.shared.move_in_words(needs, &from, &to, &after.reason));
         }
-        let reason = after
-            .stays
-            .as_ref()
-            .filter(|_| before.stays.is_none() && needs.is_enabled)?;
+        let reason = after.stays.as_ref()?;
+        if before.stays.is_some() || !needs.is_enabled {
+            return None;
+        }
         let text = format!("{} stays on {}: {reason}.", needs.name, self.shared.names_of(&to));
         Some((Severity::Warning, text))
     }
@@ -282,7 +288,8 @@ impl Planner {
             return Ok(());
         }
         // This node's registry may lag behind its log.
-        let (shared, deadline) = (&self.shared, Deadline::within(WRITE_WITHIN));
+        let shared = &self.shared;
+        let deadline = Deadline::within(WRITE_WITHIN);
         shared.registry.linearized_view(deadline).await?;
         let (placements, keys) = self.leftovers(membership)?;
         for changes in placements.chunks(CHANGES_AT_ONCE_MAX) {

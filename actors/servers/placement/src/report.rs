@@ -50,7 +50,8 @@ impl Shared {
     }
 
     pub fn warnings(&self) -> Vec<Warning> {
-        let (membership, registry) = (self.cluster.membership(), self.registry.view());
+        let membership = self.cluster.membership();
+        let registry = self.registry.view();
         // The planner places nothing yet.
         if membership.format() < ClusterFormat::V4 {
             return Vec::new();
@@ -76,10 +77,8 @@ impl Shared {
     ) -> Option<Warning> {
         let name = &needs.name;
         let is_allowed = |member| needs.allows(member, membership);
-        if let Some(on) = needs
-            .on
-            .as_ref()
-            .filter(|_| !membership.members.values().any(is_allowed))
+        if let Some(on) = needs.on.as_ref()
+            && !membership.members.values().any(is_allowed)
         {
             let reason = format!("no node has the name or label {on}");
             let remedy = choose_placement(format!(
@@ -171,9 +170,11 @@ impl Shared {
         placement: &Placement,
         membership: &Membership,
     ) -> Option<Warning> {
-        let (name, node) = (&needs.name, self.cluster.name_of(placement.nodes[0]));
+        let name = &needs.name;
+        let node = self.cluster.name_of(placement.nodes[0]);
         let trouble = needs.files.as_ref().and_then(|files| files.trouble.as_ref());
-        match trouble.filter(|_| needs.is_carried()) {
+        let trouble = if needs.is_carried() { trouble } else { None };
+        match trouble {
             Some(Trouble::TooLarge) => {
                 let reason = LocalFiles::TooLarge;
                 let text =
@@ -234,8 +235,15 @@ impl Shared {
             );
         }
         let may_move = !needs.stays_with_files && needs.on.is_none() && membership.members.len() > 1;
-        let files = needs.local_files().filter(|_| may_move)?;
-        let written_on = needs.written_on.filter(|_| files == LocalFiles::Written);
+        if !may_move {
+            return None;
+        }
+        let files = needs.local_files()?;
+        let written_on = if files == LocalFiles::Written {
+            needs.written_on
+        } else {
+            None
+        };
         let node = self.cluster.name_of(written_on.unwrap_or(placement.home));
         let reason = format!("the server answers without some of its files when it leaves {node}: {files}");
         let remedy = choose_placement(format!(

@@ -86,7 +86,8 @@ impl Shared {
 
     /// Asks for work on a server's files.
     async fn ask<A: DeserializeOwned>(&self, node: NodeId, question: Question) -> Result<A, PlacementError> {
-        let (question, deadline) = (AsJson(question), Deadline::within(WORK_WITHIN));
+        let question = AsJson(question);
+        let deadline = Deadline::within(WORK_WITHIN);
         let AsJson(answer) = self
             .cluster
             .ask_node(node, Rpc::new(METHOD), &question, deadline)

@@ -17,11 +17,15 @@ pub async fn start(
     let scratch = files.temporary();
     let scratch = scratch.map_err(|error| format!("cannot create a temporary folder: {error}"))?;
     request.scratch.clone_from(&scratch.0);
-    let (log, is_installation) = (Arc::clone(log), request.installs_in.is_some());
-    let on_refusal = Arc::new(move |refusal: troupe_sandbox::Refusal| match is_installation {
-        // The permissions of the server do not apply to its installation.
-        true => log.warn(&format!("the installation cannot use {}", refusal.subject())),
-        false => log.refused(refusal),
+    let log = Arc::clone(log);
+    let is_installation = request.installs_in.is_some();
+    let on_refusal = Arc::new(move |refusal: troupe_sandbox::Refusal| {
+        if is_installation {
+            // The permissions of the server do not apply to its installation.
+            log.warn(&format!("the installation cannot use {}", refusal.subject()))
+        } else {
+            log.refused(refusal)
+        }
     });
     let launch = files.launcher.prepare(request, on_refusal).await?;
     let (program, args) = launch.command();

@@ -172,9 +172,12 @@ pub fn is_secret(name: &str) -> bool {
 /// The password in the first URL that has one. A variable may list several URLs.
 fn password_of(value: &str) -> Option<String> {
     let urls = value.split([' ', ',', ';', '|']).filter(|url| url.contains('@'));
-    urls.filter_map(|url| match url.contains("://") {
-        true => Url::parse(url).ok(),
-        false => Url::parse(&format!("http://{url}")).ok(),
+    urls.filter_map(|url| {
+        if url.contains("://") {
+            Url::parse(url).ok()
+        } else {
+            Url::parse(&format!("http://{url}")).ok()
+        }
     })
     .find_map(|url| url.password().map(str::to_owned))
 }

@@ -159,9 +159,10 @@ pub fn find(
     let has_folder = Path::new(command).components().count() > 1;
     which::which_in(command, Some(&path), folder).map_err(|_| SpawnError::NotFound {
         command: command.to_owned(),
-        path: match has_folder {
-            true => String::new(),
-            false => path.to_string_lossy().into_owned(),
+        path: if has_folder {
+            String::new()
+        } else {
+            path.to_string_lossy().into_owned()
         },
     })
 }

@@ -87,7 +87,8 @@ impl ServerFiles {
                 self.root.join(REMOVED).join(format!("{name}.{}", now_s())),
             )
         };
-        let (home, layer) = (private.join("home"), private.join(layer::FOLDER));
+        let home = private.join("home");
+        let layer = private.join(layer::FOLDER);
         if layer.exists() && layer::has_files(&layer).unwrap_or(true) {
             keep(&layer, format!("{server}.{}", layer::FOLDER))?;
         }

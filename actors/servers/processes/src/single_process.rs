@@ -122,7 +122,8 @@ mod tests {
         let permit = processes.permit().await;
         let replaced = processes.started(None);
         permit.release();
-        let (permit, last) = (processes.permit().await, processes.started(None));
+        let permit = processes.permit().await;
+        let last = processes.started(None);
         drop((permit, last));
         assert!(processes.ended().now_or_never().is_none());
         drop(replaced);

@@ -24,10 +24,11 @@ pub fn account_of(secret: &str) -> Option<(&str, &str)> {
 
 /// The name of the secret in a record.
 pub(crate) fn secret_in(record: &LooseRecord) -> Option<&str> {
-    record
-        .key
-        .strip_prefix(SECRET_PREFIX)
-        .filter(|_| record.tree == VAULT_TREE)
+    if record.tree == VAULT_TREE {
+        record.key.strip_prefix(SECRET_PREFIX)
+    } else {
+        None
+    }
 }
 
 pub(crate) fn failed(error: StoreError) -> RegistryError {
@@ -212,10 +213,8 @@ impl Belongings {
         for (server, accounts) in self.accounts()? {
             let count = items.len();
             items.extend(accounts.extract_if(.., is_theirs));
-            if let Some(record) = state
-                .servers()
-                .get(server.as_str())
-                .filter(|_| items.len() > count)
+            if let Some(record) = state.servers().get(server.as_str())
+                && items.len() > count
             {
                 summary.origins.insert(server.clone(), origin_of(record));
             }

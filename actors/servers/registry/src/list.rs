@@ -74,10 +74,11 @@ impl RegistryView {
             .map_or(Ok(0), |cursor| start_after(cursor, &hits))?;
         let end = hits.len().min(start.saturating_add(limit));
         let page = hits.get(start..end).unwrap_or_default();
-        let next_cursor = page
-            .last()
-            .filter(|_| end < hits.len())
-            .map(|last| cursor_after(end, &last.listed.entry.name));
+        let next_cursor = if end < hits.len() {
+            page.last().map(|last| cursor_after(end, &last.listed.entry.name))
+        } else {
+            None
+        };
         let items = page
             .iter()
             .map(|hit| ServerSummary {
@@ -118,7 +119,8 @@ impl RegistryView {
             ..entry.operation.clone()
         };
         if audience != Audience::Administrators {
-            (operation.ca_certificate, operation.origin) = (None, None);
+            operation.ca_certificate = None;
+            operation.origin = None;
             operation.sandbox = operation.sandbox.map(|_| Sandbox::default());
         }
         Some(ServerDetail {

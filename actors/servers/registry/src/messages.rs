@@ -241,7 +241,8 @@ impl RegistryHandle {
             new.libraries_as_of.is_some(),
             self.cluster_format(),
         )?;
-        let (new, owner) = (Box::new(new), by.name.clone());
+        let new = Box::new(new);
+        let owner = by.name.clone();
         self.change(
             |reply| RegistryMessage::Register { new, owner, reply },
             CHANGE_WITHIN,
@@ -273,7 +274,8 @@ impl RegistryHandle {
     ) -> Result<Arc<ServerEntry>, RegistryError> {
         PlacementSettings::of_patch(&patch).check_format(self.cluster_format())?;
         check_install_format(patch.sandbox.as_ref(), false, self.cluster_format())?;
-        let (name, patch) = (name.clone(), Box::new(patch));
+        let name = name.clone();
+        let patch = Box::new(patch);
         self.change(
             |reply| RegistryMessage::Update { name, patch, reply },
             CHANGE_WITHIN,
@@ -301,7 +303,8 @@ impl RegistryHandle {
         name: &ServerName,
         manifest: ServerJson,
     ) -> Result<Arc<ServerEntry>, RegistryError> {
-        let (name, manifest) = (name.clone(), Box::new(manifest));
+        let name = name.clone();
+        let manifest = Box::new(manifest);
         self.change(
             |reply| RegistryMessage::Publish {
                 name,

@@ -146,7 +146,7 @@ impl RegistryView {
         let mut fitting = self.versions[start..].iter().filter(fits);
         let page: Vec<&PublishedVersion> = fitting.by_ref().take(query.limit).collect();
         let has_more = fitting.next().is_some();
-        let last = page.last().filter(|_| has_more);
+        let last = if has_more { page.last() } else { None };
         let next_cursor = last.map(|last| format!("{}:{}", last.manifest.name, last.manifest.version));
         let servers = page.into_iter().map(|published| response(published, audience));
         Ok(server_list(servers.collect(), next_cursor))

@@ -50,7 +50,8 @@ pub(crate) fn apply(operation: &mut Operation, patch: &ServerPatch) -> Result<()
         operation.start_timeout_ms = checked_start_timeout(Some(start_timeout_ms))?;
     }
     if let Some(sharing) = patch.sharing {
-        (operation.sharing, operation.sharing_chosen) = (sharing, Some(true));
+        operation.sharing = sharing;
+        operation.sharing_chosen = Some(true);
     }
     if let Some(accounts) = patch.accounts {
         operation.accounts = accounts;

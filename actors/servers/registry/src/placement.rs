@@ -125,7 +125,9 @@ pub(crate) fn follow_transport(operation: &mut Operation, stored: Option<&Operat
         operation.generation.get_or_insert(McpGeneration::Auto);
     }
     if !operation.is_process() {
-        (operation.on, operation.stateless, operation.replicas) = (None, false, None);
+        operation.on = None;
+        operation.stateless = false;
+        operation.replicas = None;
         operation
             .generation
             .take_if(|generation| *generation == McpGeneration::Auto);

@@ -24,7 +24,8 @@ pub(crate) fn change(
     idle_stop_ms: Option<u64>,
 ) -> Result<(), RegistryError> {
     let Some(Transport::Stdio { command, env, .. }) = &operation.transport else {
-        (operation.sandbox, operation.idle_stop_ms) = (None, None);
+        operation.sandbox = None;
+        operation.idle_stop_ms = None;
         let field = match (
             sandbox.filter(|change| change.enabled != Some(false)),
             idle_stop_ms,
@@ -110,12 +111,13 @@ pub fn changed(mut sandbox: Sandbox, change: &SandboxChange) -> Result<Option<Sa
         &change.install_env,
     ];
     if change.enabled == Some(false) {
-        return match added.iter().all(|list| list.is_empty()) {
-            true => Ok(None),
-            false => Err(RegistryError::field(
+        return if added.iter().all(|list| list.is_empty()) {
+            Ok(None)
+        } else {
+            Err(RegistryError::field(
                 "sandbox.enabled",
                 "cannot be false together with permissions",
-            )),
+            ))
         };
     }
     let known = sandbox.options().join(", ");

@@ -245,7 +245,8 @@ impl SetAsideTree {
         server: &ServerName,
         transport: Option<&Transport>,
     ) -> Result<RecordBatch, WriteError> {
-        let (mut batch, key) = (RecordBatch::default(), server_key(server));
+        let mut batch = RecordBatch::default();
+        let key = server_key(server);
         let Some(version) = self.version_at_origin(server, transport) else {
             let tree = record::TREE.to_owned();
             return Err(Conflict { tree, key }.into());

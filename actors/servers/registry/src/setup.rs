@@ -217,7 +217,8 @@ impl RegistryDraft {
                 && source.security.keys().eq(security.keys()) =>
             {
                 source.document = source.document.take().or_else(|| self.description(&record.name));
-                (source.base_url, source.notes) = (Some(base_url.clone()), document.notes.clone());
+                source.base_url = Some(base_url.clone());
+                source.notes = document.notes.clone();
                 source.document.is_some()
             }
             (
@@ -260,8 +261,10 @@ impl RegistryDraft {
         passed_headers::check(&mut new.operation)?;
         let known = self.state.servers().get(name).cloned();
         if let Some(known) = &known {
-            let (operation, former) = (&mut new.operation, &known.operation);
-            (operation.owner, operation.restarted_at) = (former.owner.clone(), former.restarted_at);
+            let operation = &mut new.operation;
+            let former = &known.operation;
+            operation.owner = former.owner.clone();
+            operation.restarted_at = former.restarted_at;
             placement::follow_transport(operation, Some(former));
             if let Some(entry) = known.entry() {
                 self.dates.keep_lock(operation, &entry);
@@ -274,10 +277,8 @@ impl RegistryDraft {
             } else if former.sharing_chosen.is_some() && wanted.sharing.is_none() {
                 operation.sharing_chosen = Some(false);
             }
-            if let Some(current) = known
-                .entry()
-                .map(|entry| entry.manifest)
-                .filter(|_| wanted.manifest.is_none())
+            if let Some(current) = known.entry().map(|entry| entry.manifest)
+                && wanted.manifest.is_none()
             {
                 new.manifest.version.clone_from(&current.version);
                 let has_text = wanted.title.is_some() || wanted.description.is_some();

@@ -261,7 +261,8 @@ impl RegistryState {
 
     /// Registers a server from a catalogue, or changes its version.
     pub fn install(&self, installation: &Installation, now: Timestamp) -> Result<Change, RegistryError> {
-        let (name, mut operation) = (installation.name.clone(), installation.operation.clone());
+        let name = installation.name.clone();
+        let mut operation = installation.operation.clone();
         let mut manifest = installation.manifest.clone();
         let Some(revision) = installation.replaces_revision else {
             // An entry can be installed several times.
@@ -472,7 +473,10 @@ fn patched_manifest(record: &ServerRecord, patch: &ServerPatch) -> Result<Option
         }
         return Ok(Some((**manifest).clone()));
     }
-    let Some(latest) = record.latest().filter(|_| changes_text) else {
+    if !changes_text {
+        return Ok(None);
+    }
+    let Some(latest) = record.latest() else {
         return Ok(None);
     };
     if !record.manifest_name().starts_with(LOCAL_NAMESPACE) {

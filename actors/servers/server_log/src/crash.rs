@@ -56,7 +56,8 @@ pub fn missing_variable(lines: &[&str]) -> Option<String> {
         is_about_variable && MISSING.iter().any(|word| line.contains(word))
     });
     let mut words = named.flat_map(|line| line.split(|c: char| !c.is_ascii_alphanumeric() && c != '_'));
-    key.filter(|_| reads_variable)
+    let variable = if reads_variable { key } else { None };
+    variable
         .or_else(|| words.find(|word| is_variable(word)))
         .map(str::to_owned)
 }

@@ -96,7 +96,8 @@ impl LogRing {
 
     /// The text without the server's secrets.
     pub fn clean(&self, text: &str) -> String {
-        let (secrets, tokens) = (self.secrets.lock(), self.tokens.lock());
+        let secrets = self.secrets.lock();
+        let tokens = self.tokens.lock();
         let all = secrets
             .iter()
             .chain(tokens.iter())

@@ -91,7 +91,8 @@ impl Setups {
 }
 
 fn not_found<K: Kind>(name: &str) -> ObjectError {
-    let (noun, command) = (K::NOUN, K::COMMAND);
+    let noun = K::NOUN;
+    let command = K::COMMAND;
     ObjectError::Refused {
         code: K::NOT_FOUND,
         text: format!("{noun} {name:?} does not exist; see `troupe {command} list`"),

@@ -143,7 +143,12 @@ fn put<K: Kind>(
 ) -> Result<Option<K::Record>, ObjectError> {
     let tree = K::tree(context.parts);
     let known = tree.get(name)?;
-    let record = K::record(context, name, wanted, known.clone().filter(|_| !context.rewrites))?;
+    let record = K::record(
+        context,
+        name,
+        wanted,
+        if !context.rewrites { known.clone() } else { None },
+    )?;
     if record != known {
         match &record {
             Some(record) => tree.put_into(batch, name, record)?,
@@ -163,7 +168,9 @@ fn check_room<K: Kind>(parts: &SetupParts, set: &[&str], removed: &[&str]) -> Re
         names.remove(name);
     }
     if has_new && names.len() > K::OBJECTS_MAX {
-        let (max, noun, advice) = (K::OBJECTS_MAX, K::NOUN, K::advice_if_full());
+        let max = K::OBJECTS_MAX;
+        let noun = K::NOUN;
+        let advice = K::advice_if_full();
         let text = format!(
             "there would be {} {noun}s, but the maximum is {max}; {advice}",
             names.len()

@@ -45,7 +45,8 @@ fn apply<K: Kind>(
     batch: &mut RecordBatch,
 ) -> Vec<Fault> {
     let objects = K::objects_mut(state);
-    let (mut set, mut faults) = (Vec::new(), Vec::new());
+    let mut set = Vec::new();
+    let mut faults = Vec::new();
     for name in pruned {
         K::remove_into(context.parts, batch, name);
         objects.remove(*name);

@@ -41,7 +41,8 @@ impl BlobId {
     /// # Errors
     /// When the reader fails.
     pub fn of_reader(mut reader: impl Read) -> std::io::Result<Self> {
-        let (mut digest, mut piece) = (Sha256::new(), vec![0; COMPARED_BYTES]);
+        let mut digest = Sha256::new();
+        let mut piece = vec![0; COMPARED_BYTES];
         loop {
             match reader.read(&mut piece)? {
                 0 => return Ok(Self(hex::encode(digest.finalize()))),
@@ -207,7 +208,8 @@ impl Blobs {
     /// # Errors
     /// When its content is not what its id says, or the disk fails.
     pub async fn get(&self, id: &BlobId) -> Result<Option<Bytes>, StoreError> {
-        let (blobs, id) = (self.clone(), id.clone());
+        let blobs = self.clone();
+        let id = id.clone();
         self.off_the_async_threads(move || blobs.get_blocking(&id)).await
     }
 

@@ -84,7 +84,9 @@ pub(super) fn steps(tree: &dyn Tree, changes: Vec<RawChange>) -> Result<Vec<Vec<
     if changes.len() < 2 || bytes_max <= BULK_STEP_BYTES {
         return Ok(vec![changes]);
     }
-    let (mut steps, mut step, mut step_bytes) = (Vec::new(), Vec::new(), 0);
+    let mut steps = Vec::new();
+    let mut step = Vec::new();
+    let mut step_bytes = 0;
     for change in changes {
         let (RawChange::Put { key, .. } | RawChange::Remove { key }) = &change;
         let former_bytes = tree.get(key)?.map_or(0, |record| record.len());

@@ -318,7 +318,8 @@ mod tests {
 
     #[test]
     fn no_error_advises_restoring_a_folder() {
-        let (folder, reason) = (PathBuf::from("/data"), "it is empty".to_owned());
+        let folder = PathBuf::from("/data");
+        let reason = "it is empty".to_owned();
         let lost = StoreError::Lost {
             folder: folder.clone(),
             reason,

@@ -162,9 +162,10 @@ mod tests {
     #[test]
     fn a_piece_of_another_version_is_not_taken() {
         let kept = |version| StoredValue::of(vec![7; 100], 50, version).unwrap();
-        let (StoredValue::Split { head, .. }, StoredValue::Split { pieces, .. }) =
-            (kept(VERSION), kept(*b"another!"))
-        else {
+        let StoredValue::Split { head, .. } = kept(VERSION) else {
+            panic!("100 bytes were kept as 50");
+        };
+        let StoredValue::Split { pieces, .. } = kept(*b"another!") else {
             panic!("100 bytes were kept as 50");
         };
         assert_eq!(Head::read(&head).unwrap().part(&pieces[0]), None);

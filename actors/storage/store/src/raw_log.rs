@@ -66,7 +66,8 @@ impl RawLog {
         &self,
         entries: impl IntoIterator<Item = (u64, &'a [u8])>,
     ) -> Result<Durable, StoreError> {
-        let (mut changes, mut bytes) = (Vec::new(), 0);
+        let mut changes = Vec::new();
+        let mut bytes = 0;
         for (number, entry) in entries {
             if !changes.is_empty() && bytes + entry.len() > BULK_STEP_BYTES {
                 let _shared_with_what_follows = self.apply(std::mem::take(&mut changes))?;
@@ -286,7 +287,8 @@ impl RawLog {
 /// Removals of the first of these records, and of the others that belong to the last entry among them.
 pub(super) fn whole_entries(records: impl Iterator<Item = RawRecord>) -> Result<Vec<RawChange>, EngineError> {
     let mut removals = Vec::new();
-    let (mut last_number, mut bytes) = (None, 0);
+    let mut last_number = None;
+    let mut bytes = 0;
     for record in records {
         let (key, record) = record?;
         let number = split_entry_key(&key).map(|(number, _)| number);

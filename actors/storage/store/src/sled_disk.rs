@@ -33,12 +33,14 @@ impl Disk {
         // What is written during the sync counts for the next one.
         self.unsynced_bytes.store(0, Ordering::Relaxed);
         let flushed = self.database.flush().map_err(EngineError::from);
-        let synced = flushed.and_then(|_| match self.is_synchronous {
-            true => Ok(()),
-            false => self
-                .file
-                .sync_data()
-                .map_err(|error| EngineError(format!("fdatasync: {error}"))),
+        let synced = flushed.and_then(|_| {
+            if self.is_synchronous {
+                Ok(())
+            } else {
+                self.file
+                    .sync_data()
+                    .map_err(|error| EngineError(format!("fdatasync: {error}")))
+            }
         });
         if synced.is_err() {
             self.drop_cached_pages();

@@ -288,7 +288,8 @@ impl Tree for SledTree {
 
     fn apply(&self, changes: Vec<RawChange>) -> Result<(), EngineError> {
         let _writing = self.writing.lock();
-        let (mut writes, mut bytes) = (Vec::with_capacity(changes.len()), 0);
+        let mut writes = Vec::with_capacity(changes.len());
+        let mut bytes = 0;
         for (key, value) in last_of_each_key(changes) {
             bytes += self.put_down(key, value, &mut writes)?;
         }

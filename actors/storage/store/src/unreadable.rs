@@ -129,13 +129,17 @@ impl Store {
         let inspection = Arc::clone(&self.inner.inspection);
         let store = self.inner.downgrade();
         let mut trees = self.known_trees();
-        let (mut last, mut is_complete) = (Bound::Unbounded, true);
+        let mut last = Bound::Unbounded;
+        let mut is_complete = true;
         let inspect = move || {
             while let Some((scope, tree)) = trees.last().copied() {
                 let part = inspection.part.lock();
-                let Some(inner) = store.upgrade().filter(|_| !inspection.is_ended()) else {
+                let Some(inner) = store.upgrade() else {
                     return;
                 };
+                if inspection.is_ended() {
+                    return;
+                }
                 match (Store { inner: inner.into() }).inspect_part(
                     scope,
                     tree,
@@ -155,7 +159,10 @@ impl Store {
                 pause();
             }
             let _part = inspection.part.lock();
-            if let Some(inner) = store.upgrade().filter(|_| is_complete && !inspection.is_ended()) {
+            if let Some(inner) = store.upgrade()
+                && is_complete
+                && !inspection.is_ended()
+            {
                 inner.records.is_complete.store(true, Ordering::Release);
             }
         };
@@ -180,14 +187,15 @@ impl Store {
             }
             TreeScope::Replicated => self.core().range(tree, from, Bound::Unbounded),
         };
-        let (mut count, mut last) = (0, None);
+        let mut count = 0;
+        let mut last = None;
         for record in records.take(INSPECTED_AT_ONCE) {
             let (key, record) = record.map_err(failed)?;
             self.records().inspect(scope, tree, &key, &record);
             count += 1;
             last = Some(key);
         }
-        Ok(last.filter(|_| count == INSPECTED_AT_ONCE))
+        Ok(if count == INSPECTED_AT_ONCE { last } else { None })
     }
 
     /// The unreadable record at a place, with its bytes; nothing when there is none any more.

@@ -48,9 +48,9 @@ pub(super) fn verify(engine: &dyn Engine, folder: &Path) -> Result<VerifyReport,
             let (key, record) = record.map_err(|error| StoreError::engine(folder, &error))?;
             report.records += 1;
             report.bytes += (key.len() + record.len()) as u64;
-            let place = match split_raw_key(&key).filter(|_| is_replicated) {
-                Some((tree, key)) => RecordAddress { tree, key },
-                None => RecordAddress {
+            let place = match split_raw_key(&key) {
+                Some((tree, key)) if is_replicated => RecordAddress { tree, key },
+                _ => RecordAddress {
                     tree: &name,
                     key: &key,
                 },

@@ -17,7 +17,8 @@ const BATCH_BYTES_MAX: usize = 512 * 1024;
 
 /// Divides items into those of several requests. An item that is too large gets a request of its own.
 pub fn batches<T: prost::Message>(items: impl IntoIterator<Item = T>) -> Vec<Vec<T>> {
-    let (mut batches, mut batch_bytes) = (Vec::<Vec<T>>::new(), 0);
+    let mut batches = Vec::<Vec<T>>::new();
+    let mut batch_bytes = 0;
     for item in items {
         let bytes = item.encoded_len();
         batch_bytes += bytes;

@@ -110,10 +110,8 @@ fn compression_is_set_for_all_signals_or_one() {
         let resolved = resolved(&choice("http://collector:4318"), variables);
         (resolved.settings.unwrap().compressed, resolved.warnings)
     };
-    let (all, of_logs) = (
-        "OTEL_EXPORTER_OTLP_COMPRESSION",
-        "OTEL_EXPORTER_OTLP_LOGS_COMPRESSION",
-    );
+    let all = "OTEL_EXPORTER_OTLP_COMPRESSION";
+    let of_logs = "OTEL_EXPORTER_OTLP_LOGS_COMPRESSION";
     assert_eq!(compressed(&[]), (vec![], vec![]));
     assert_eq!(compressed(&[(all, "gzip")]), (ALL.to_vec(), vec![]));
     assert_eq!(compressed(&[(of_logs, "gzip")]), (vec![Signal::Logs], vec![]));

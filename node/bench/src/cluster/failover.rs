@@ -73,7 +73,8 @@ async fn kills(
     kills: u32,
     progress: Progress<'_>,
 ) -> Result<(Vec<Duration>, Vec<Duration>), BenchError> {
-    let (program, fixture) = (program()?, fixture_arguments(Transport::Stdio, Era::Legacy));
+    let program = program()?;
+    let fixture = fixture_arguments(Transport::Stdio, Era::Legacy);
     let first = cluster.first()?;
     for server in 0..PLACED_SERVERS {
         let server = json!({ "name": placed(server), "command": program, "args": fixture });
@@ -82,7 +83,8 @@ async fn kills(
     first
         .register(&json!({ "name": WRITTEN_SERVER, "command": "true", "enabled": false }))
         .await?;
-    let (mut writes, mut answers) = (Vec::new(), Vec::new());
+    let mut writes = Vec::new();
+    let mut answers = Vec::new();
     for kill in 1..=kills {
         cluster.settle().await?;
         tokio::time::sleep(MOVED_BACK_WITHIN).await;
@@ -97,7 +99,8 @@ async fn kills(
             }
         };
         let (written, answered) = futures::future::try_join(written, answered).await?;
-        let (write, answer) = (written - killed, answered.map(|answered| answered - killed));
+        let write = written - killed;
+        let answer = answered.map(|answered| answered - killed);
         let answer_ms = answer.map_or(f64::NAN, |answer| answer.as_secs_f64() * 1e3);
         let write_ms = write.as_secs_f64() * 1e3;
         progress(&format!(

@@ -83,7 +83,8 @@ async fn in_own_network(
     progress: Progress<'_>,
 ) -> Result<Option<Vec<IdleRow>>, BenchError> {
     let sizes: Vec<String> = args.idle_nodes.iter().map(usize::to_string).collect();
-    let (sizes, seconds) = (sizes.join(","), args.idle_seconds.to_string());
+    let sizes = sizes.join(",");
+    let seconds = args.idle_seconds.to_string();
     let mut command = clean_command("unshare");
     command
         .args(["--user", "--map-root-user", "--net", "--", "sh", "-c"])
@@ -107,17 +108,13 @@ async fn in_own_network(
 
 async fn measure_cluster(cluster: &BenchCluster, nodes: usize, seconds: f64) -> Result<IdleRow, BenchError> {
     tokio::time::sleep(SETTLE).await;
-    let (sockets, wire, cpu) = (
-        sent_by_process().await,
-        LoopbackTraffic::now()?,
-        cluster.cpu_time()?,
-    );
+    let sockets = sent_by_process().await;
+    let wire = LoopbackTraffic::now()?;
+    let cpu = cluster.cpu_time()?;
     tokio::time::sleep(Duration::from_secs_f64(seconds)).await;
-    let (sockets_after, wire_after, cpu_after) = (
-        sent_by_process().await,
-        LoopbackTraffic::now()?,
-        cluster.cpu_time()?,
-    );
+    let sockets_after = sent_by_process().await;
+    let wire_after = LoopbackTraffic::now()?;
+    let cpu_after = cluster.cpu_time()?;
     let per_node_second = |count: u64| count as f64 / (seconds * nodes as f64);
     let mut memory_bytes = 0;
     for (_, node) in cluster.live() {

@@ -21,7 +21,9 @@ impl LatencyStatistics {
             let latency = percentile(&mut latencies, per_mille);
             latency.unwrap_or_default().as_secs_f64() * 1e3
         };
-        let (p50_ms, p99_ms, max_ms) = (at(500), at(990), at(1_000));
+        let p50_ms = at(500);
+        let p99_ms = at(990);
+        let max_ms = at(1_000);
         Self {
             count: latencies.len(),
             p50_ms,

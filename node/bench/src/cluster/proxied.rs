@@ -143,7 +143,8 @@ impl<'a> MeasuredCluster<'a> {
         let (target, processes) = &self.targets[self.rates.len() % self.targets.len()];
         let load = load::run(target, CALLERS, time, processes).await?;
         let cpu = self.cluster.cpu_time()?.saturating_sub(before);
-        let (calls, elapsed_s) = (load.latencies.len(), load.elapsed.as_secs_f64());
+        let calls = load.latencies.len();
+        let elapsed_s = load.elapsed.as_secs_f64();
         let cpu_of_calls_s = cpu.as_secs_f64() - self.idle_cpu * elapsed_s;
         self.calls += calls;
         self.rates.push(calls as f64 / elapsed_s);

@@ -188,10 +188,8 @@ async fn measure(
     }
     let list_cpu = cpu_time(first.pid)?.saturating_sub(before);
 
-    let (before, question) = (
-        disk_written_bytes(&cluster.folder),
-        json!({ "text": "what is 2 + 3?" }),
-    );
+    let before = disk_written_bytes(&cluster.folder);
+    let question = json!({ "text": "what is 2 + 3?" });
     let questions_each = at_once.div_ceil(ASKING_AT_ONCE);
     let asking = keys().take(ASKING_AT_ONCE).map(async |(number, key)| {
         for _ in 0..questions_each {

@@ -47,7 +47,8 @@ impl Population {
         progress: Progress<'_>,
     ) -> Result<Self, BenchError> {
         progress(&format!("registering {} servers", args.servers));
-        let (program, arguments) = (program()?, fixture_arguments(Transport::Stdio, Era::Legacy));
+        let program = program()?;
+        let arguments = fixture_arguments(Transport::Stdio, Era::Legacy);
         let servers: Vec<String> = (0..args.servers)
             .map(|number| format!("server-{number}"))
             .collect();
@@ -119,10 +120,8 @@ async fn add_person(node: &BenchNode, number: usize, has_account: bool) -> Resul
         key: key["key"].as_str().unwrap_or_default().to_owned(),
     };
     if has_account {
-        let (path, values) = (
-            format!("/api/v1/accounts/{PERSONAL_SERVER}"),
-            json!({ "values": { "token": name } }),
-        );
+        let path = format!("/api/v1/accounts/{PERSONAL_SERVER}");
+        let values = json!({ "values": { "token": name } });
         node.send_as(&person.key, Method::PUT, &path, Some(&values))
             .await?;
     }

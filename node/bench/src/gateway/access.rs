@@ -68,7 +68,8 @@ pub async fn measure_calls(
     checks: &[Checks],
 ) -> Result<Vec<AccessRow>, BenchError> {
     let fixture = HttpFixture::start(Era::Modern).await?;
-    let (mut nodes, mut targets) = (Vec::new(), Vec::new());
+    let mut nodes = Vec::new();
+    let mut targets = Vec::new();
     for &checks in checks {
         let node = start(checks, folder, &fixture).await?;
         targets.push(target(&node, &node.key).await?);

@@ -27,7 +27,9 @@ impl CallStatistics {
             let latency = percentile(&mut load.latencies, per_mille).unwrap_or_default();
             u64::try_from(latency.as_micros()).unwrap_or(u64::MAX)
         };
-        let (latency_p50_us, latency_p99_us, latency_p999_us) = (at(500), at(990), at(999));
+        let latency_p50_us = at(500);
+        let latency_p99_us = at(990);
+        let latency_p999_us = at(999);
         let calls = load.latencies.len();
         let per_call = |time: Duration| time.as_secs_f64() * 1e6 / calls.max(1) as f64;
         Self {

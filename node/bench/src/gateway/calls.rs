@@ -169,7 +169,8 @@ async fn start_server(
     node: &BenchNode,
 ) -> Result<MeasuredServer, BenchError> {
     let mut routes = Vec::new();
-    let (mut proxies, mut http_fixture) = (Vec::new(), None);
+    let mut proxies = Vec::new();
+    let mut http_fixture = None;
     match transport {
         Transport::Http | Transport::Fast => {
             let fixture = HttpFixture::spawn(&mut fixture_command(transport, era)?).await?;

@@ -69,7 +69,9 @@ async fn compare(folder: &Path, model_url: &str) -> Result<FirstTokenReport, Ben
         .await?;
     let http = http_client::builder().no_proxy().timeout(TIMEOUT).build();
     let http = http.map_err(failed("HTTP client"))?;
-    let (mut direct, mut new_chat, mut follow_up) = (Vec::new(), Vec::new(), Vec::new());
+    let mut direct = Vec::new();
+    let mut new_chat = Vec::new();
+    let mut follow_up = Vec::new();
     for chat in 0..CHATS {
         let mut messages = Vec::new();
         for turn in 0..TURNS {
@@ -95,7 +97,8 @@ async fn compare(folder: &Path, model_url: &str) -> Result<FirstTokenReport, Ben
 async fn first_token_ms(request: reqwest::RequestBuilder, body: &Value) -> Result<f64, BenchError> {
     let began = Instant::now();
     let mut response = request.json(body).send().await.map_err(failed("chat"))?;
-    let (mut heard, mut first) = (String::new(), None);
+    let mut heard = String::new();
+    let mut first = None;
     while let Some(chunk) = response.chunk().await.map_err(failed("chat"))? {
         heard.push_str(&String::from_utf8_lossy(&chunk));
         first = first.or_else(|| {

@@ -52,10 +52,8 @@ pub async fn measure(
     let node = BenchNode::start(setup).await?;
     let empty = BenchNode::start(NodeSetup::new(folder, "empty")?).await?;
     let measured = async {
-        let (target, of_empty) = (
-            target_at(&node, &fixture).await?,
-            target_at(&empty, &fixture).await?,
-        );
+        let target = target_at(&node, &fixture).await?;
+        let of_empty = target_at(&empty, &fixture).await?;
         let mut rows = measure_node(&args.sessions, &node, &target, progress).await?;
         let ratio = compare_calls(args, [(&node, target), (&empty, of_empty)]).await?;
         if let Some(last) = rows.last_mut() {
@@ -103,7 +101,8 @@ async fn measure_node(
     let mut numbers = numbers.to_vec();
     numbers.sort_unstable();
     let mut rows = vec![memory_of(node, 0).await?];
-    let (mut connections, mut open) = (Vec::new(), 0);
+    let mut connections = Vec::new();
+    let mut open = 0;
     for sessions in numbers {
         progress(&format!("memory: {sessions} sessions"));
         while connections.len() < CLIENTS.min(sessions) {

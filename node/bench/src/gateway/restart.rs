@@ -78,7 +78,9 @@ async fn measure_era(era: Era, repeats: usize, node: &BenchNode) -> Result<Resta
         .await?;
     let url = format!("{}/mcp/servers/{name}", node.url);
     let target = Target::http(HttpTarget::new(&url, Some(&node.key), era)?);
-    let (mut calls, mut failed, mut lost_clients) = (0, 0, 0);
+    let mut calls = 0;
+    let mut failed = 0;
+    let mut lost_clients = 0;
     let mut recoveries_ms = Vec::new();
     for _ in 0..repeats {
         let mut callers = Vec::new();

@@ -49,7 +49,8 @@ pub async fn measure(
         .await;
     node.stop().await;
     registered?;
-    let (mut times_ms, mut baselines_ms) = (Vec::new(), Vec::new());
+    let mut times_ms = Vec::new();
+    let mut baselines_ms = Vec::new();
     for _ in 0..repeats {
         baselines_ms.push(print_version(&setup).await?.as_secs_f64() * 1e3);
         times_ms.push(start(&setup).await?.as_secs_f64() * 1e3);

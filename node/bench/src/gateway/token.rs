@@ -62,7 +62,8 @@ pub async fn measure(
     let with_token = target(&node, &access_token(&node).await?).await?;
     let mut statistics = measure_in_turn(args, &[with_key, with_token]).await?;
     node.stop().await;
-    let (token, key) = (statistics.remove(1), statistics.remove(0));
+    let token = statistics.remove(1);
+    let key = statistics.remove(0);
     Ok(TokenReport { key, token })
 }
 
@@ -91,7 +92,8 @@ async fn access_token(node: &BenchNode) -> Result<String, BenchError> {
     let client = node
         .send(Method::POST, "/oauth/register", Some(&metadata))
         .await?;
-    let (url, client_id) = (&node.url, text(&client, "client_id")?);
+    let url = &node.url;
+    let client_id = text(&client, "client_id")?;
     let common = format!("client_id={client_id}&redirect_uri={url}/back&resource={url}/mcp/servers/{SERVER}");
     let query = format!("{common}&response_type=code&code_challenge={CHALLENGE}&code_challenge_method=S256");
     let request = post("/api/v1/consent")

@@ -64,7 +64,8 @@ pub async fn run(client: &Client, command: ApprovalCommand, output: Output) -> R
             user,
             ..
         } = approval;
-        let (caller, others) = (user.unwrap_or(caller), others.unwrap_or_default());
+        let caller = user.unwrap_or(caller);
+        let others = others.unwrap_or_default();
         format!("{state}: {tool} at {server} for {caller}{others}")
     })?;
     Ok(ExitCode::SUCCESS)
@@ -94,7 +95,8 @@ fn in_words(approvals: Vec<CallApproval>) -> String {
             (CallApprovalState::Pending, true) => "needs your decision".to_owned(),
             (state, _) => state.to_string(),
         };
-        let (approved_by, waits_for) = (approval.approved_by(), approval.waits_for());
+        let approved_by = approval.approved_by();
+        let waits_for = approval.waits_for();
         let cells = [
             approval.id.to_string(),
             state,

@@ -155,6 +155,7 @@ fn in_words(page: AuditPage) -> String {
 }
 
 fn change_in_words(change: &FieldChange) -> String {
-    let (from, to) = (or_dash(change.from.as_ref()), or_dash(change.to.as_ref()));
+    let from = or_dash(change.from.as_ref());
+    let to = or_dash(change.to.as_ref());
     format!("  {}: {from} -> {to}\n", in_one_line(&change.field))
 }

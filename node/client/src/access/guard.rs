@@ -215,7 +215,8 @@ pub async fn run(client: &Client, command: GuardCommand, output: Output) -> Resu
                 let detail = format!("several changed tools match {wanted:?}; use SERVER/TOOL");
                 return Err(CliError::Usage(detail));
             }
-            let (server, tool) = (change.server.as_str(), change.tool.as_str());
+            let server = change.server.as_str();
+            let tool = change.tool.as_str();
             let acceptance = ToolAcceptance {
                 digest: change.digest,
             };
@@ -252,7 +253,11 @@ fn definition(args: SetArgs, known: Option<GuardDefinition>) -> Result<GuardDefi
         definition = GuardDefinition {
             servers: before.servers.clone(),
             tools: before.tools.clone(),
-            places: before.places.iter().copied().filter(|_| has_places).collect(),
+            places: if has_places {
+                before.places.clone()
+            } else {
+                Vec::new()
+            },
             action: if args.find.is_empty() {
                 GuardAction::default()
             } else {
@@ -282,9 +287,9 @@ fn definition(args: SetArgs, known: Option<GuardDefinition>) -> Result<GuardDefi
         args.secret.is_some() || args.unset_secret || args.timeout_ms.is_some() || when_unavailable.is_some();
     match &mut definition.webhook {
         Some(webhook) => {
-            webhook.secret = args
-                .secret
-                .or(webhook.secret.take().filter(|_| !args.unset_secret));
+            if args.secret.is_some() || args.unset_secret {
+                webhook.secret = args.secret;
+            }
             webhook.timeout_ms = args.timeout_ms.or(webhook.timeout_ms);
             webhook.when_unavailable = when_unavailable.unwrap_or(webhook.when_unavailable);
         }
@@ -390,10 +395,8 @@ fn changes_in_words(changes: &[ToolChange]) -> String {
         return "no changed tools".to_owned();
     }
     let texts = changes.iter().map(|change| {
-        let (accepted, changed) = (
-            format!("{:#}\n", change.accepted),
-            format!("{:#}\n", change.changed),
-        );
+        let accepted = format!("{:#}\n", change.accepted);
+        let changed = format!("{:#}\n", change.changed);
         let difference = TextDiff::from_lines(&accepted, &changed);
         let difference = difference.unified_diff().context_radius(2).to_string();
         format!(

@@ -56,9 +56,12 @@ impl Preview {
     /// Asks a person at a terminal if the change opens a server to every user.
     pub fn confirm(&self, question: &str, is_confirmed: bool) -> Result<(), CliError> {
         let opening = self.impact.as_ref().filter(|impact| !impact.opened.is_empty());
-        let Some(impact) = opening.filter(|_| !is_confirmed && has_terminal()) else {
+        let Some(impact) = opening else {
             return Ok(());
         };
+        if is_confirmed || !has_terminal() {
+            return Ok(());
+        }
         ask_yes(&format!("{}\n{question}", impact.in_words()))
     }
 

@@ -206,15 +206,15 @@ pub async fn run(
             let url = made["url"].as_str().map(str::to_owned);
             output.show(made, |made: CreatedKey| made.key)?;
             if let Some(url) = url {
-                let scope = match is_of_container_host(client, &url) {
-                    true => " (for other machines, set edge.public_url)",
-                    false => "",
+                let scope = if is_of_container_host(client, &url) {
+                    " (for other machines, set edge.public_url)"
+                } else {
+                    ""
                 };
-                let addresses = match scim {
-                    true => format!(
-                        "enter this key at your identity provider, with the SCIM address {url}/scim/v2"
-                    ),
-                    false => addresses_in_words(&url, virtual_servers),
+                let addresses = if scim {
+                    format!("enter this key at your identity provider, with the SCIM address {url}/scim/v2")
+                } else {
+                    addresses_in_words(&url, virtual_servers)
                 };
                 output.note(&format!("\n{addresses}{scope}"));
             }

@@ -329,9 +329,10 @@ fn conditions(conditions: &[(&str, &Option<String>)]) -> String {
     let given = conditions.iter();
     let given = given.filter_map(|(word, value)| Some(format!("{word} {}", value.as_ref()?)));
     let given: Vec<String> = given.collect();
-    match given.is_empty() {
-        true => "all".to_owned(),
-        false => given.join(", "),
+    if given.is_empty() {
+        "all".to_owned()
+    } else {
+        given.join(", ")
     }
 }
 

@@ -410,18 +410,21 @@ fn explained(answer: AccessExplanation) -> String {
         true => "allowed",
         false => "denied",
     };
-    let mut decided = match answer.depends_on_arguments {
-        true => answer.reason, // says so
-        false => format!("{decided}: {}", answer.reason),
+    let mut decided = if answer.depends_on_arguments {
+        answer.reason
+    } else {
+        // says so
+        format!("{decided}: {}", answer.reason)
     };
     for other in answer.differing {
         let decision = if other.allowed { "allowed" } else { "denied" };
         decided = format!("{decided}\nbut {decision} for {}: {}", other.name, other.reason);
     }
     let rules: Vec<AccessRule> = answer.rule.into_iter().chain(answer.closed_by).collect();
-    match rules.is_empty() {
-        true => decided,
-        false => format!("{decided}\n{}", in_words(rules)),
+    if rules.is_empty() {
+        decided
+    } else {
+        format!("{decided}\n{}", in_words(rules))
     }
 }
 
@@ -464,9 +467,10 @@ fn in_words(rules: Vec<AccessRule>) -> String {
             or_dash(Some(definition.note).filter(|note| !note.is_empty())),
             or_dash(definition.name),
             or_dash(definition.expires_at.map(Timestamp::as_jiff).map(|end| {
-                match end <= crate::system::now() {
-                    true => format!("{end} (ended)"),
-                    false => end.to_string(),
+                if end <= crate::system::now() {
+                    format!("{end} (ended)")
+                } else {
+                    end.to_string()
                 }
             })),
         ]);

@@ -444,15 +444,19 @@ async fn set_deactivated(
         ..UserPatch::default()
     };
     // Before the change, which may end the caller's own access.
-    let keys = match is_deactivated {
-        true => keys_to_check(client, output).await,
-        false => Vec::new(),
+    let keys = if is_deactivated {
+        keys_to_check(client, output).await
+    } else {
+        Vec::new()
     };
     let changed = client.patch(&["users", name], &patch).await?;
     let user = read::<User>(changed.clone())?;
-    output.show(changed, |user: User| match user.is_deactivated {
-        true => format!("deactivated user {}", user.name),
-        false => format!("activated user {}", user.name),
+    output.show(changed, |user: User| {
+        if user.is_deactivated {
+            format!("deactivated user {}", user.name)
+        } else {
+            format!("activated user {}", user.name)
+        }
     })?;
     if is_deactivated {
         note_remaining_keys(&user, &keys, output);

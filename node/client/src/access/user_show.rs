@@ -38,7 +38,8 @@ pub async fn run(client: &Client, name: &str, output: Output) -> Result<ExitCode
     let summary = client.get(&["users", name, "summary"], &[]).await?;
     let summary: ClientSummary =
         serde_json::from_value(summary).map_err(|error| CliError::unknown_format(&error))?;
-    let (mut limits, mut rights) = (None, None);
+    let mut limits = None;
+    let mut rights = None;
     if let Some(caller) = summary.caller.as_ref().map(ToString::to_string) {
         let all = [("limit", PAGE_ITEMS_MAX.to_string())];
         limits = part(client, &["users", &caller, "limits"], &all).await?;

@@ -91,9 +91,10 @@ pub async fn run(
             let read = document::read(client, *id, output).await?;
             if let Some(problem) = &read.problem {
                 // The offer below tells those who can install the model how to do it.
-                let reason = match document::has_unread_images(&read) {
-                    true => "the model for images is not installed",
-                    false => &problem.detail,
+                let reason = if document::has_unread_images(&read) {
+                    "the model for images is not installed"
+                } else {
+                    &problem.detail
                 };
                 output.note(&format!("{} cannot be read: {reason}", read.name));
             }
@@ -105,7 +106,8 @@ pub async fn run(
     let first = sending::send_with_time_zone(client, &body, output).await?;
     let is_kept = last.write(&first["conversation_id"]);
     let (answer, files) = converse(client, first, args.yes, output).await?;
-    let (failed, is_waiting) = (answer["status"] == "failed", asks_back(&answer));
+    let failed = answer["status"] == "failed";
+    let is_waiting = asks_back(&answer);
     let mut conversation = match (is_kept, answer["conversation_id"].as_str()) {
         (false, Some(id)) => format!("--conversation {id}"),
         _ => "--continue".to_owned(),

@@ -165,9 +165,10 @@ pub async fn run(
         LanguageModelCommand::Connect(args) | LanguageModelCommand::Add(args) => {
             let wanted = wanted(client, args).await?;
             output.note("testing the language model with a tool call …");
-            let answer = match is_added {
-                true => client.post(&["language-models"], &wanted).await?,
-                false => client.put(&["language-model"], &wanted).await?,
+            let answer = if is_added {
+                client.post(&["language-models"], &wanted).await?
+            } else {
+                client.put(&["language-model"], &wanted).await?
             };
             let connected = loaded(client, answer, output).await?;
             output.note("the test has passed; the model is connected:");
@@ -383,9 +384,12 @@ fn model_in_words(model: &LanguageModel) -> String {
 }
 
 fn choices_in_words(models: &[ModelChoice]) -> String {
-    let line = |model: &ModelChoice| match model.is_default {
-        true => format!("{} (default)", model.name),
-        false => model.name.clone(),
+    let line = |model: &ModelChoice| {
+        if model.is_default {
+            format!("{} (default)", model.name)
+        } else {
+            model.name.clone()
+        }
     };
     match models {
         [] => "no language model; the phrasebook answers questions".to_owned(),

@@ -40,11 +40,14 @@ pub async fn run(client: &Client, args: ScreenArgs, output: Output) -> Result<Ex
         Some(action) => {
             let switch = json!({ "on": action == ScreenAction::On });
             let answer = client.put(&["screen", "switch"], &switch).await?;
-            output.show(answer, |switch: ScreenSwitch| match switch.on {
-                true => "screen reading is on: Troupe captures the screen when a question requires \
+            output.show(answer, |switch: ScreenSwitch| {
+                if switch.on {
+                    "screen reading is on: Troupe captures the screen when a question requires \
                     it"
-                .to_owned(),
-                false => "screen reading is off on all nodes".to_owned(),
+                    .to_owned()
+                } else {
+                    "screen reading is off on all nodes".to_owned()
+                }
             })?;
         }
         None => {

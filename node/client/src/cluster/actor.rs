@@ -151,7 +151,9 @@ async fn control(client: &Client, which: &Which, verb: &str, output: Output) -> 
                 counted(done.children.into(), "child actor")
             );
         }
-        if let Some(effect) = detail["when_suspended"].as_str().filter(|_| verb == "suspend") {
+        if verb == "suspend"
+            && let Some(effect) = detail["when_suspended"].as_str()
+        {
             let _ = write!(text, "\n{effect}");
         }
         text

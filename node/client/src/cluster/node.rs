@@ -169,9 +169,10 @@ pub async fn run(client: &Client, command: NodeCommand, output: Output) -> Resul
                 ..
             } = member;
             // The removal drains the node, too, but with a shorter timeout.
-            let drained = match is_down {
-                true => Ok(Value::Null),
-                false => drain(client, &node, &name).await,
+            let drained = if is_down {
+                Ok(Value::Null)
+            } else {
+                drain(client, &node, &name).await
             };
             let keeps_key = !is_self && keeps_first_key(client, &name).await;
             let query = [("confirm", name.clone())];
@@ -182,9 +183,12 @@ pub async fn run(client: &Client, command: NodeCommand, output: Output) -> Resul
             if is_self {
                 wait_until_stopped(client).await;
             }
-            output.show(answer, |_: Value| match is_self {
-                true => format!("removed {name}; this node has stopped"),
-                false => format!("removed {name}"),
+            output.show(answer, |_: Value| {
+                if is_self {
+                    format!("removed {name}; this node has stopped")
+                } else {
+                    format!("removed {name}")
+                }
             })?;
             output.note(&format!(
                 "The data folder of {name} still has the key of the secrets. To protect later secrets, \
@@ -244,9 +248,10 @@ fn removal_warning(member: &Member, is_confirmed: bool) -> Option<String> {
             "warning: {name} is down, so its audit log is lost, and some of its call records may be lost, too"
         ));
     }
-    let what = match member.is_self {
-        true => ", which executes this command,",
-        false => "",
+    let what = if member.is_self {
+        ", which executes this command,"
+    } else {
+        ""
     };
     (!is_confirmed).then(|| {
         format!(
@@ -386,7 +391,10 @@ impl NodeNames {
 
     /// The name of a node, if there are several.
     pub fn name_among_several(&self, node: Option<NodeId>) -> Option<String> {
-        let node = node.filter(|_| self.0.len() > 1)?;
+        let node = node?;
+        if self.0.len() <= 1 {
+            return None;
+        }
         Some(self.name(node))
     }
 
@@ -494,9 +502,10 @@ fn name_in_words(member: &MemberStatus) -> String {
 }
 
 fn state_in_words(member: &MemberStatus) -> String {
-    match member.is_drained {
-        true => "drained".to_owned(),
-        false => word(&member.member.state),
+    if member.is_drained {
+        "drained".to_owned()
+    } else {
+        word(&member.member.state)
     }
 }
 

@@ -46,9 +46,12 @@ pub async fn run(client: &Client, args: &LeaveArgs, output: Output) -> Result<()
     if is_removed {
         remove_own(client).await?;
     }
-    output.show(json!({ "removed": is_removed }), |_: Value| match is_removed {
-        true => format!("removed {pod} from the cluster"),
-        false => format!("{pod} stays in the cluster, because the pod may start again"),
+    output.show(json!({ "removed": is_removed }), |_: Value| {
+        if is_removed {
+            format!("removed {pod} from the cluster")
+        } else {
+            format!("{pod} stays in the cluster, because the pod may start again")
+        }
     })
 }
 
@@ -209,7 +212,8 @@ mod tests {
         let serving = async {
             let (tcp, _) = listener.accept().await.unwrap();
             let mut stream = TlsAcceptor::from(Arc::new(tls)).accept(tcp).await.unwrap();
-            let (mut request, mut bytes) = (String::new(), [0; 4096]);
+            let mut request = String::new();
+            let mut bytes = [0; 4096];
             while !request.ends_with("\r\n\r\n") {
                 let length = stream.read(&mut bytes).await.unwrap();
                 request.push_str(std::str::from_utf8(&bytes[..length]).unwrap());

@@ -126,9 +126,10 @@ fn attention_in_words(status: &NodeStatus, cluster: &ClusterStatus, warnings: &[
         );
     }
     if text.is_empty() {
-        text.push_str(match status.ready {
-            true => "ok       nothing needs attention\n",
-            false => "warning  the node is not ready; see `troupe log`\n",
+        text.push_str(if status.ready {
+            "ok       nothing needs attention\n"
+        } else {
+            "warning  the node is not ready; see `troupe log`\n"
         });
     }
     text

@@ -89,7 +89,8 @@ fn query_of(user: Option<String>) -> Vec<(&'static str, String)> {
 }
 
 async fn connect(client: &Client, args: ConnectArgs, output: Output) -> Result<ExitCode, CliError> {
-    let (server, query) = (args.server, query_of(args.user));
+    let server = args.server;
+    let query = query_of(args.user);
     let account = account_at(client, &server, &query).await?;
     if !account.values.is_empty() {
         let mut values = BTreeMap::new();
@@ -107,9 +108,10 @@ async fn connect(client: &Client, args: ConnectArgs, output: Output) -> Result<E
             }
             Some(problem) => format!("the account at {server} is not connected: {problem}"),
         })?;
-        return Ok(match is_accepted {
-            true => ExitCode::SUCCESS,
-            false => ExitCode::FAILURE,
+        return Ok(if is_accepted {
+            ExitCode::SUCCESS
+        } else {
+            ExitCode::FAILURE
         });
     }
     if let Some(client_id) = args.client_id {

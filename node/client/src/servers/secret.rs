@@ -124,9 +124,10 @@ fn rotated_in_words(rotation: &SecretsKeyRotation) -> String {
 fn set_in_words(secret: &SecretInfo) -> String {
     let name = &secret.name;
     // A server's own secret is already referenced by the server.
-    let set = match name.as_str().starts_with("server/") {
-        true => format!("set {name}"),
-        false => format!("set {name}; refer to it as ${{secret:{name}}}"),
+    let set = if name.as_str().starts_with("server/") {
+        format!("set {name}")
+    } else {
+        format!("set {name}; refer to it as ${{secret:{name}}}")
     };
     if secret.restarted.is_empty() {
         return set;
@@ -194,9 +195,10 @@ struct SecretList {
 impl SecretList {
     fn in_words(self) -> String {
         let secrets = list_in_words(self.items);
-        match self.sources.is_empty() {
-            true => secrets,
-            false => format!("{}\n\n{}", secrets.trim_end(), sources_in_words(self.sources)),
+        if self.sources.is_empty() {
+            secrets
+        } else {
+            format!("{}\n\n{}", secrets.trim_end(), sources_in_words(self.sources))
         }
     }
 }

@@ -430,7 +430,8 @@ async fn add(
     args: AddArgs,
     output: Output,
 ) -> Result<ExitCode, CliError> {
-    let (name, wait) = (args.name.clone(), args.wait);
+    let name = args.name.clone();
+    let wait = args.wait;
     let server = args.into_server(client, readers, output).await?;
     let detail = client.post(&["servers"], &server).await?;
     let proposal = detail["proposed_permissions"].clone();
@@ -477,7 +478,8 @@ pub(super) async fn note_consequences(client: &Client, names: &[String], output:
 
 fn probed_in_words(detail: &ServerDetail) -> String {
     let server = &detail.summary;
-    let (name, status) = (&server.name, status_in_words(&detail.health));
+    let name = &server.name;
+    let status = status_in_words(&detail.health);
     match server.status {
         HealthStatus::Online | HealthStatus::Degraded => format!(
             "{name} is {status} ({}, {} ms)",

@@ -105,11 +105,11 @@ pub async fn export(client: &Client, output: Output) -> Result<ExitCode, CliErro
         .notes
         .iter()
         .for_each(|note| output.note(&format!("warning: {}", escaped(note))));
-    match output.json || std::io::stdout().is_terminal() {
-        true => output.show(answer, |exported: ExportedSetup| exported.text)?,
+    if output.json || std::io::stdout().is_terminal() {
+        output.show(answer, |exported: ExportedSetup| exported.text)?
+    } else {
         // What protects a terminal would change the file.
-        false => write!(std::io::stdout(), "{}", exported.text)
-            .map_err(|error| CliError::Failed(error.to_string()))?,
+        write!(std::io::stdout(), "{}", exported.text).map_err(|error| CliError::Failed(error.to_string()))?
     }
     Ok(ExitCode::SUCCESS)
 }

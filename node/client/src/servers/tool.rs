@@ -91,7 +91,8 @@ pub async fn run(client: &Client, command: ToolCommand, output: Output) -> Resul
             }));
             query.extend(server.clone().map(|server| ("server", server)));
             let page = client.get(&["tools"], &query).await?;
-            let (is_cut, total) = (page["next_cursor"].is_string(), page["total"].clone());
+            let is_cut = page["next_cursor"].is_string();
+            let total = page["total"].clone();
             output.show(page, |page: Page<Value>| list_in_words(&page))?;
             if is_cut {
                 output.note(&format!(
@@ -194,10 +195,12 @@ async fn call(client: &Client, first: &str, rest: &[String], output: Output) -> 
         }
         words => (tool_name::one(client, first).await?, words),
     };
-    let (server, tool) = (server.as_str(), tool.as_str());
-    let input_schema = match arguments::are_json(words) || words.is_empty() {
-        true => Value::Null,
-        false => input_schema(client, server, tool).await?,
+    let server = server.as_str();
+    let tool = tool.as_str();
+    let input_schema = if arguments::are_json(words) || words.is_empty() {
+        Value::Null
+    } else {
+        input_schema(client, server, tool).await?
     };
     let body = json!({ "arguments": arguments::read(words, &input_schema)? });
     let path = ["servers", server, "tools", tool, "call"];

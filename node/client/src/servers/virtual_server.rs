@@ -102,9 +102,12 @@ pub async fn run(client: &Client, command: VirtualCommand, output: Output) -> Re
                 })
             };
             let before = before.iter().flat_map(|before| &before.definition.items);
-            let in_words = |item: &VirtualItem| match item.is_whole() {
-                true => format!("all of {}", item.server),
-                false => item.exposed_name().to_owned(),
+            let in_words = |item: &VirtualItem| {
+                if item.is_whole() {
+                    format!("all of {}", item.server)
+                } else {
+                    item.exposed_name().to_owned()
+                }
             };
             let gone: Vec<String> = before.filter(|item| !is_kept(item)).map(in_words).collect();
             if !gone.is_empty() {

@@ -20,8 +20,10 @@ pub struct Usage {
 /// The use of each limit that applies to the whole cluster or to this node.
 pub fn usage(state: &ApiState) -> Vec<Usage> {
     let config = &state.config;
-    let (limits, access) = (config.capacity.limits(), state.access.counts());
-    let (tools, sessions) = (state.router.status().progress.tools, state.sessions.open_count());
+    let limits = config.capacity.limits();
+    let access = state.access.counts();
+    let tools = state.router.status().progress.tools;
+    let sessions = state.sessions.open_count();
     let active = state.conversations.active_count();
     let connections = state
         .upstreams

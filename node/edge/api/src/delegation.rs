@@ -32,7 +32,8 @@ pub fn check_settings(principal: &Principal, patch: &ServerPatch) -> ApiResult<(
     let fields = |patch: &ServerPatch| {
         serde_json::to_value(patch).map_err(|error| ApiError::new(Code::Internal, error.to_string()))
     };
-    let (given, unchanged) = (fields(patch)?, fields(&ServerPatch::default())?);
+    let given = fields(patch)?;
+    let unchanged = fields(&ServerPatch::default())?;
     let mut changed = given
         .as_object()
         .into_iter()

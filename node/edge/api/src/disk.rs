@@ -44,7 +44,8 @@ mod tests {
     #[test]
     fn the_warning_needs_little_space_both_in_bytes_and_in_share() {
         let warns = |free_mb: u64, size_mb: u64| {
-            let (free_bytes, size_bytes) = (free_mb * 1_000_000, size_mb * 1_000_000);
+            let free_bytes = free_mb * 1_000_000;
+            let size_bytes = size_mb * 1_000_000;
             DiskSpace {
                 free_bytes,
                 size_bytes,

@@ -104,12 +104,13 @@ fn shows(state: &ApiState, caller: &Caller, manifest_name: &str) -> bool {
 }
 
 fn check_shown(state: &ApiState, caller: &Caller, manifest_name: &str) -> ApiResult<()> {
-    match shows(state, caller, manifest_name) {
-        true => Ok(()),
-        false => Err(RegistryError::NotFound {
+    if shows(state, caller, manifest_name) {
+        Ok(())
+    } else {
+        Err(RegistryError::NotFound {
             name: manifest_name.chars().take(200).collect(),
         }
-        .into()),
+        .into())
     }
 }
 

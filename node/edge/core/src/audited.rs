@@ -120,7 +120,8 @@ mod tests {
 
     #[test]
     fn pages_belong_to_a_recent_read_of_the_same_reader() {
-        let (reads, began) = (LoggedReads::default(), Instant::now());
+        let reads = LoggedReads::default();
+        let began = Instant::now();
         reads.note("ada".to_owned(), "server=shop".to_owned(), began);
         assert!(reads.contains("ada", "server=shop", began + READ_AGE_MAX / 2));
         assert!(!reads.contains("ada", "all", began) && !reads.contains("ben", "server=shop", began));

@@ -118,7 +118,8 @@ pub(crate) fn count_refusal(
     if endings::Address::of(path).is_none() {
         return;
     }
-    let (key, session) = (presented(headers), session_token(headers));
+    let key = presented(headers);
+    let session = session_token(headers);
     let cause = match (code, key) {
         (Code::Unauthenticated, None) if path.starts_with("/mcp") => Code::SignInNeeded,
         // The session of the web UI has expired.
@@ -134,10 +135,8 @@ pub(crate) fn count_refusal(
             .and_then(|token| state.authenticate_session(token))
             .map(|principal| principal.name),
     };
-    let (gate, client) = (
-        state.upstreams.gate(),
-        client.as_deref().unwrap_or(UNKNOWN_CLIENT),
-    );
+    let gate = state.upstreams.gate();
+    let client = client.as_deref().unwrap_or(UNKNOWN_CLIENT);
     gate.note_unserved(client, cause);
     gate.count_early(client, "", cause);
 }
@@ -383,7 +382,8 @@ pub fn set_cookie(
     same_site: &str,
     scope: &CookieScope,
 ) -> HeaderValue {
-    let (value, path) = (value.expose_secret(), &scope.path);
+    let value = value.expose_secret();
+    let path = &scope.path;
     let secure = if scope.is_secure { "; Secure" } else { "" };
     let text = format!("{name}={value}; Path={path}; Max-Age={age_s}; HttpOnly; {same_site}{secure}");
     let mut cookie = HeaderValue::from_str(&text).unwrap_or(HeaderValue::from_static(""));

@@ -185,12 +185,11 @@ pub struct BodyPermit(Option<OwnedSemaphorePermit>);
 
 impl BodyPermit {
     fn grow_to(&mut self, bytes: usize, budget: &BodyBudget) -> ApiResult<()> {
-        match self.has_room_for(bytes, budget) {
-            true => Ok(()),
-            false => {
-                let detail = "the node has reached its memory limit for request bodies; retry";
-                Err(ApiError::new(Code::TooManyRequests, detail))
-            }
+        if self.has_room_for(bytes, budget) {
+            Ok(())
+        } else {
+            let detail = "the node has reached its memory limit for request bodies; retry";
+            Err(ApiError::new(Code::TooManyRequests, detail))
         }
     }
 

@@ -87,7 +87,8 @@ impl<'a> Address<'a> {
 
 /// Counts the error with which a handler has responded, or a served request at `/v1`.
 pub(crate) fn count_response(state: &EdgeState, principal: &Principal, path: &str, response: &Response) {
-    let (status, extensions) = (response.status(), response.extensions());
+    let status = response.status();
+    let extensions = response.extensions();
     if !status.is_client_error() && !status.is_server_error() {
         if path.starts_with("/v1/") {
             state.upstreams.gate().count_served(&principal.name);

@@ -45,9 +45,10 @@ pub fn has_message(method: &Method, path: &str) -> bool {
 
 /// The response to a request with this method and path that was refused before the common layers.
 pub fn refused(method: &Method, path: &str, error: ApiError) -> Response {
-    match has_message(method, path) {
-        true => reshaped(error.into_response()),
-        false => error.into_response(),
+    if has_message(method, path) {
+        reshaped(error.into_response())
+    } else {
+        error.into_response()
     }
 }
 

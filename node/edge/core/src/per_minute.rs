@@ -48,7 +48,8 @@ mod tests {
 
     #[test]
     fn events_are_admitted_up_to_the_limits_of_a_minute() {
-        let (events, began) = (PerMinute::new(15, 10), Instant::now());
+        let events = PerMinute::new(15, 10);
+        let began = Instant::now();
         let admitted = |client: u8, now| {
             let client = Some(IpAddr::from([192, 0, 2, client]));
             (0..1_000).filter(|_| events.admits(client, now)).count()

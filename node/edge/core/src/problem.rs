@@ -113,7 +113,11 @@ impl IntoResponse for ApiError {
 pub fn link_below(response: Response, path: &str) -> Response {
     let is_problem = response.headers().get(header::CONTENT_TYPE) == Some(&PROBLEM_JSON)
         && !response.headers().contains_key(header::CONTENT_ENCODING);
-    let problem = response.extensions().get::<Box<Problem>>().filter(|_| is_problem);
+    let problem = if is_problem {
+        response.extensions().get::<Box<Problem>>()
+    } else {
+        None
+    };
     let Some(mut problem) = problem.cloned() else {
         return response;
     };

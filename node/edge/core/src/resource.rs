@@ -78,8 +78,14 @@ pub fn challenge(
     refusal: Code,
     presented: Presented,
 ) -> Option<HeaderValue> {
-    let (oauth, address) = (&state.config.oauth, &state.address);
-    let Some(resource) = mcp_address(path).filter(|_| state.issues_tokens()) else {
+    let oauth = &state.config.oauth;
+    let address = &state.address;
+    let protected = if state.issues_tokens() {
+        mcp_address(path)
+    } else {
+        None
+    };
+    let Some(resource) = protected else {
         let has_token = presented == Presented::Token;
         return challenge_at(address.public_url()?, oauth, path, access, refusal, has_token);
     };
@@ -163,7 +169,8 @@ mod tests {
         };
         const WHERE: &str =
             "Bearer resource_metadata=\"https://troupe.example/.well-known/oauth-protected-resource";
-        let (none, too_little) = (Code::Unauthenticated, Code::Forbidden);
+        let none = Code::Unauthenticated;
+        let too_little = Code::Forbidden;
         assert_eq!(
             of("/mcp/servers/x", Access::Open, none, false),
             Some(format!("{WHERE}/mcp/servers/x\", scope=\"mcp\""))
@@ -190,7 +197,8 @@ mod tests {
         ] {
             assert_eq!(resource_of(path, &oauth), resource);
         }
-        let (public_url, refusal) = ("https://troupe.example", Code::Unauthenticated);
+        let public_url = "https://troupe.example";
+        let refusal = Code::Unauthenticated;
         let challenge = challenge_at(public_url, &oauth, "/mcp/servers/x", Access::Open, refusal, false);
         let metadata = "https://troupe.example/.well-known/oauth-protected-resource/mcp";
         assert_eq!(

@@ -66,9 +66,10 @@ pub fn warning(state: &EdgeState) -> Option<Warning> {
 
 /// Code and reason with which a WebSocket is closed: on a node that is out of date, the caller's credentials are not the cause.
 pub fn close_reason(state: &EdgeState, reason: (u16, &'static str)) -> (u16, &'static str) {
-    match state.cluster.is_out_of_date() {
-        true => (close_code::AGAIN, OUT_OF_DATE),
-        false => reason,
+    if state.cluster.is_out_of_date() {
+        (close_code::AGAIN, OUT_OF_DATE)
+    } else {
+        reason
     }
 }
 
@@ -78,9 +79,10 @@ pub async fn end_streams(state: EdgeState) {
     loop {
         let is_out_of_date = state.cluster.is_out_of_date();
         if state.access.policy().set_out_of_date(is_out_of_date) {
-            match is_out_of_date {
-                true => tracing::error!("{OUT_OF_DATE} and refuses keys, sessions and tokens"),
-                false => tracing::info!("the node has caught up with its cluster and serves callers again"),
+            if is_out_of_date {
+                tracing::error!("{OUT_OF_DATE} and refuses keys, sessions and tokens")
+            } else {
+                tracing::info!("the node has caught up with its cluster and serves callers again")
             }
         }
         ticker.tick().await;

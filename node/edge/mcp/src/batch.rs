@@ -48,9 +48,10 @@ pub(super) async fn receive(
         return Ok(accepted());
     }
     let answers = format!("[{}]", answers.join(","));
-    Ok(match context.accepts.json {
-        true => json(StatusCode::OK, answers),
-        false => event_stream::single_event(&answers),
+    Ok(if context.accepts.json {
+        json(StatusCode::OK, answers)
+    } else {
+        event_stream::single_event(&answers)
     })
 }
 

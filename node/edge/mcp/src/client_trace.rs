@@ -38,7 +38,8 @@ pub async fn within<T, E>(
             error: "the message was rejected".to_owned(),
         },
     };
-    let (title, trace) = (message.method().to_owned(), parent.context.correlation_id);
+    let title = message.method().to_owned();
+    let trace = parent.context.correlation_id;
     let answer = async {
         if let Some(id) = message.id.map(|id| id.get().trim_matches('"')) {
             let id = || &id[..id.floor_char_boundary(ID_BYTES_MAX)];

@@ -151,9 +151,8 @@ pub fn check_modern(
 
 fn check_version(headers: &McpHeaders<'_>, meta: &Meta<'_>) -> Result<(), Fault> {
     let Some(in_meta) = meta.version else {
-        if let Some(unknown) = headers
-            .protocol_version
-            .filter(|_| headers.known_version().is_none())
+        if let Some(unknown) = headers.protocol_version
+            && headers.known_version().is_none()
         {
             return Err(Fault::unsupported_version(unknown));
         }
@@ -231,7 +230,11 @@ pub fn param_headers(headers: &HeaderMap) -> ParamHeaders {
         .filter(|(name, _)| name.as_str().starts_with(header::PARAM_PREFIX));
     for (name, value) in named {
         let text = value.to_str().ok().map(str::trim).and_then(header::decode_value);
-        let text = text.filter(|_| !given.contains_key(name.as_str()));
+        let text = if !given.contains_key(name.as_str()) {
+            text
+        } else {
+            None
+        };
         given.insert(name.as_str().to_owned(), text.map(Cow::into_owned));
     }
     given
@@ -330,7 +333,8 @@ mod tests {
     #[test]
     fn missing_and_contradictory_headers_are_rejected() {
         let version = ("mcp-protocol-version", MODERN);
-        let (called, named) = (("mcp-method", "tools/call"), ("mcp-name", "echo"));
+        let called = ("mcp-method", "tools/call");
+        let named = ("mcp-name", "echo");
         let call = body("tools/call", json!({"name": "echo"}), Some(MODERN));
         let refused = [
             (vec![called, named], call.clone(), -32020),

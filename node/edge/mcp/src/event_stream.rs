@@ -44,7 +44,8 @@ struct CallStream {
 impl Drop for CallStream {
     fn drop(&mut self) {
         if let (Some(call), Some(numbered)) = (self.call.take(), self.numbered.take()) {
-            let (first, notifications) = (self.first.take(), self.notifications.take());
+            let first = self.first.take();
+            let notifications = self.notifications.take();
             numbered.go_on(call, std::mem::take(&mut self.id), first, notifications);
         }
     }

@@ -244,9 +244,10 @@ impl Fault {
 
     /// 503: the node that has the session was lost during the request.
     pub fn node_lost(detail: &str, is_repeatable: bool) -> Self {
-        let advice = match is_repeatable {
-            true => "the request can be repeated safely",
-            false => "before you repeat the request, check whether it took effect",
+        let advice = if is_repeatable {
+            "the request can be repeated safely"
+        } else {
+            "before you repeat the request, check whether it took effect"
         };
         Self::of_cluster(Code::NodeUnreachable, format!("{detail}; {advice}"))
     }
@@ -266,7 +267,11 @@ impl Fault {
     /// Adds the ID of the message if it is a request. The ID of a response belongs to a request of the server.
     pub fn of(mut self, message: &Message<'_>) -> Self {
         self.failure.note_message(message);
-        let id = message.id.filter(|_| message.kind == Kind::Request);
+        let id = if message.kind == Kind::Request {
+            message.id
+        } else {
+            None
+        };
         self.with_id(id)
     }
 

@@ -87,7 +87,9 @@ pub(super) async fn hand_on(
         let node = match sessions.place(id).await {
             SessionPlace::Here => {
                 // A long call joins its first request, which the failover's report counts.
-                if let Some(node) = call.and(lost_node).filter(|_| !is_long()) {
+                if let Some(node) = call.and(lost_node)
+                    && !is_long()
+                {
                     context
                         .state
                         .upstreams
@@ -178,9 +180,10 @@ pub(super) async fn hand_to(
         };
         if let PeerError::Lost(detail) = error {
             // A retry might repeat the action.
-            return match goes_down(cluster, node).await {
-                true => Ok(None),
-                false => Err(Fault::node_lost(&detail, false)),
+            return if goes_down(cluster, node).await {
+                Ok(None)
+            } else {
+                Err(Fault::node_lost(&detail, false))
             };
         }
         if Instant::now() >= until {

@@ -245,9 +245,12 @@ async fn receive(
     at: Result<At, Fault>,
     request: Request,
 ) -> Result<Response, Fault> {
-    let checked = at.and_then(|at| match negotiation::is_json(request.headers()) {
-        true => Ok(at),
-        false => Err(Fault::not_json()),
+    let checked = at.and_then(|at| {
+        if negotiation::is_json(request.headers()) {
+            Ok(at)
+        } else {
+            Err(Fault::not_json())
+        }
     });
     let At(endpoint) = match checked {
         Ok(at) => at,
@@ -383,7 +386,8 @@ async fn call(
     };
     let (sender, notifications) = mpsc::channel(NOTIFICATIONS_MAX);
     let request = legacy::client_request(context, message, session, Some(sender));
-    let (gateway, body) = (context.state.gateway.clone(), context.body.clone());
+    let gateway = context.state.gateway.clone();
+    let body = context.body.clone();
     let answering = async move {
         let _counted = body;
         gateway.answer(request).await

@@ -77,9 +77,12 @@ pub(super) async fn session_of(context: &Context<'_>) -> Result<Arc<Session>, Fa
         .session(id, &Identity(&context.principal))
         .await;
     let session = session.filter(|session| session.settled.endpoint == context.endpoint);
-    let session = session.ok_or_else(|| match context.state.sessions.is_elsewhere(id) {
-        true => Fault::no_node("the session is moving between nodes"),
-        false => Fault::unknown_session(),
+    let session = session.ok_or_else(|| {
+        if context.state.sessions.is_elsewhere(id) {
+            Fault::no_node("the session is moving between nodes")
+        } else {
+            Fault::unknown_session()
+        }
     })?;
     era::check_legacy_version(&context.headers)?;
     Ok(session)
@@ -287,7 +290,11 @@ pub(super) fn take_response(session: &Session, message: &Message<'_>) {
 /// Opens the session's stream of notices, or resumes this stream or that of a call after a disconnection.
 pub(super) async fn open_stream(context: &Context<'_>, headers: &HeaderMap) -> Result<Response, Fault> {
     let session = session_of(context).await?;
-    let last_seen = LastSeen::read(headers).filter(|_| session.can_resume());
+    let last_seen = if session.can_resume() {
+        LastSeen::read(headers)
+    } else {
+        None
+    };
     if let Some(LastSeen::Known(id)) = last_seen
         && id.stream != NOTICES
     {

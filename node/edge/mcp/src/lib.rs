@@ -304,8 +304,9 @@ impl<'a> Context<'a> {
     /// Resolves when a stream to the caller must end: the node stops, the credentials of the caller are no longer valid, or the
     /// caller may no longer use the endpoint.
     fn no_longer_served(&self) -> impl Future<Output = ()> + Send + use<> {
-        let (state, endpoint, principal) =
-            (self.state.clone(), self.endpoint.clone(), self.principal.clone());
+        let state = self.state.clone();
+        let endpoint = self.endpoint.clone();
+        let principal = self.principal.clone();
         async move {
             let mut changes = state.access.policy().changes();
             let stranger = async {
@@ -356,12 +357,16 @@ async fn endpoint_of(
     name: &str,
     is_virtual: bool,
 ) -> Result<Endpoint, Fault> {
-    let find = || match is_virtual {
-        true => ServerName::new(name)
-            .ok()
-            .filter(|_| state.gateway.knows_virtual(name))
-            .map(Endpoint::Virtual),
-        false => state.gateway.known_name(name).map(Endpoint::Server),
+    let find = || {
+        if is_virtual {
+            if state.gateway.knows_virtual(name) {
+                ServerName::new(name).ok().map(Endpoint::Virtual)
+            } else {
+                None
+            }
+        } else {
+            state.gateway.known_name(name).map(Endpoint::Server)
+        }
     };
     let is_shown = || caller.is_some_and(|caller| state.shows_server(&caller.principal, name));
     let is_disabled = || state.registry.view().get(name).is_some();
@@ -466,9 +471,10 @@ fn accepted_forms(state: &McpState, headers: &HeaderMap) -> Result<Accepts, Faul
     if !suffices {
         return Err(Fault::not_acceptable("application/json and text/event-stream"));
     }
-    match negotiation::is_json(headers) {
-        true => Ok(accepts),
-        false => Err(Fault::not_json()),
+    if negotiation::is_json(headers) {
+        Ok(accepts)
+    } else {
+        Err(Fault::not_json())
     }
 }
 

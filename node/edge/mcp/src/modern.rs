@@ -49,7 +49,8 @@ pub(super) async fn receive(
         _ => {
             let params = message.params.map(Params::from);
             let elsewhere = context.state.gateway.parked_at(params.as_ref());
-            if let Some(node) = elsewhere.filter(|_| !context.is_handed_on)
+            if !context.is_handed_on
+                && let Some(node) = elsewhere
                 && let Some(answer) = boxed(|| forward::hand_to(context, node, headers)).await?
             {
                 return Ok(answer);

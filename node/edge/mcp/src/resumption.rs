@@ -91,7 +91,8 @@ impl Numbered {
 
     /// The response as the last event. If it is too large to be stored, an error that says so is stored instead.
     pub fn last_event(&self, answer: &Answer, request_id: &str) -> Bytes {
-        let (session, stream) = (&self.of.session, self.first.stream);
+        let session = &self.of.session;
+        let stream = self.first.stream;
         let response = answer.to_response(request_id);
         let mut sent = Bytes::new();
         session.record(stream, |id| {
@@ -204,7 +205,8 @@ pub(super) fn of_call(context: &Context<'_>, session: Arc<Session>, id: EventId)
         .replay(id)
         .map_err(|not_kept| Fault::invalid_request(not_kept.to_string()))?;
     let in_session = session.resume_stream();
-    let (must_end, no_longer) = (in_session.must_end(), context.no_longer_served());
+    let must_end = in_session.must_end();
+    let no_longer = context.no_longer_served();
     let state = Resumed {
         session,
         _in_session: in_session,
@@ -234,7 +236,8 @@ async fn next_of_resumed(mut state: Resumed) -> Option<(Result<Bytes, Infallible
         // From here on, no stored event is missed.
         kept_more.as_mut().enable();
         let replayed = session.replay(state.after).ok()?;
-        (state.after, state.is_over) = (replayed.last, replayed.is_over);
+        state.after = replayed.last;
+        state.is_over = replayed.is_over;
         if !replayed.frames.is_empty() {
             return Some((Ok(replayed.frames.concat().into()), state));
         }

@@ -53,7 +53,8 @@ pub async fn transcribe(State(state): State<OpenAiState>, request: Request) -> A
     let body = read_body_of(&parts.headers, body, &limits).await?;
     let form = Form::read(body.shared(), boundary).await?;
     let Some(model) = models::transcription(&state, &form.model) else {
-        let (model, those) = (&form.model, [models::TRANSCRIPTION, models::WIDER_TRANSCRIPTION]);
+        let model = &form.model;
+        let those = [models::TRANSCRIPTION, models::WIDER_TRANSCRIPTION];
         let reason = format!("must be {}, not {model:?}", those.join(" or "));
         return Err(Refusal::at("model", reason));
     };
@@ -78,7 +79,9 @@ struct Form {
 impl Form {
     async fn read(body: Bytes, boundary: String) -> Answer<Self> {
         let mut fields = Multipart::new(stream::iter([Ok::<_, Infallible>(body)]), boundary);
-        let (mut file, mut model, mut language) = (None, None, None);
+        let mut file = None;
+        let mut model = None;
+        let mut language = None;
         let mut format = TranscriptFormat::default();
         while let Some(field) = fields.next_field().await.map_err(|error| broken(&error))? {
             let name = field.name().unwrap_or_default().to_owned();
@@ -168,7 +171,8 @@ fn subtitles(transcript: &Transcript, point: char) -> String {
 
 fn clock(seconds: f32, point: char) -> String {
     let ms = (seconds * 1_000.0).round() as u64;
-    let (hours, minutes) = (ms / 3_600_000, ms / 60_000 % 60);
+    let hours = ms / 3_600_000;
+    let minutes = ms / 60_000 % 60;
     format!(
         "{hours:02}:{minutes:02}:{:02}{point}{:03}",
         ms / 1_000 % 60,

@@ -39,12 +39,11 @@ pub async fn complete(
         let (answer, usage) = housekeeping::answer(&state, &asked, &selected, &caller.principal).await;
         let prompt_bytes = asked.prompt.instructions.len() + asked.prompt.text.len();
         let head = head(&request, prompt_bytes as u64, 0);
-        return Ok(match request.streams() {
-            true => {
-                let chunks = Teller::new(head, request.wants_usage()).text(answer, usage.as_ref());
-                pieces::whole(frames(&chunks) + DONE)
-            }
-            false => Json(text_completion(head, answer, usage.as_ref())).into_response(),
+        return Ok(if request.streams() {
+            let chunks = Teller::new(head, request.wants_usage()).text(answer, usage.as_ref());
+            pieces::whole(frames(&chunks) + DONE)
+        } else {
+            Json(text_completion(head, answer, usage.as_ref())).into_response()
         });
     }
     let said = request.said().map_err(Refusal::unsupported)?;

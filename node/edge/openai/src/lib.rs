@@ -71,9 +71,10 @@ pub fn with_own_errors(router: Router) -> Router {
     router.layer(middleware::from_fn(async |request: Request, next: Next| {
         let is_openai = error::is_face(request.uri().path());
         let response = next.run(request).await;
-        match is_openai {
-            true => error::reshaped(response),
-            false => response,
+        if is_openai {
+            error::reshaped(response)
+        } else {
+            response
         }
     }))
 }

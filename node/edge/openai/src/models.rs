@@ -72,9 +72,10 @@ fn all(state: &OpenAiState, caller: &Caller) -> Vec<Model> {
     });
     models.extend(chats);
     for name in state.router.language_models().all().names() {
-        let id = match is_taken(state, name) {
-            true => format!("{ROUTER}/{name}"),
-            false => name.to_owned(),
+        let id = if is_taken(state, name) {
+            format!("{ROUTER}/{name}")
+        } else {
+            name.to_owned()
         };
         models.push(Model::new(&id, BUILT_IN_SINCE));
     }
@@ -171,9 +172,10 @@ pub fn transcription(state: &OpenAiState, model: &str) -> Option<&'static str> {
     match model {
         TRANSCRIPTION => Some(TRANSCRIPTION),
         WIDER_TRANSCRIPTION => Some(WIDER_TRANSCRIPTION),
-        alias if TRANSCRIPTION_ALIASES.contains(&alias) => Some(match has_languages() {
-            true => WIDER_TRANSCRIPTION,
-            false => TRANSCRIPTION,
+        alias if TRANSCRIPTION_ALIASES.contains(&alias) => Some(if has_languages() {
+            WIDER_TRANSCRIPTION
+        } else {
+            TRANSCRIPTION
         }),
         _ => None,
     }

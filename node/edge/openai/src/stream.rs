@@ -355,10 +355,7 @@ fn text_of_result(result: &Value) -> String {
         .flatten();
     let texts = parts.filter_map(|part| part.get("text")?.as_str());
     let text = texts.collect::<Vec<_>>().join("\n");
-    match text.is_empty() {
-        true => result.to_string(),
-        false => text,
-    }
+    if text.is_empty() { result.to_string() } else { text }
 }
 
 #[cfg(test)]

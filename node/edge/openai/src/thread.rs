@@ -62,7 +62,8 @@ mod tests {
 
     #[test]
     fn the_next_question_finds_its_conversation() {
-        let (user, assistant) = (Speaker::User, Speaker::Assistant);
+        let user = Speaker::User;
+        let assistant = Speaker::Assistant;
         let first = said(&[], "convert a time ");
         assert_eq!(before("troupe", &first), None);
         let kept = after("troupe", &first, "From which zone?\n");

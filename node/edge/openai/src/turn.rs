@@ -235,8 +235,9 @@ async fn attached(
 /// Whether the turn has started is unknown, unless the request was rejected because of load.
 fn not_begun(error: &ConversationError) -> Refusal {
     let refusal = Refusal::new(error.code(), error.to_string());
-    match error.code().is_for_load() {
-        true => refusal,
-        false => refusal.after_beginning(),
+    if error.code().is_for_load() {
+        refusal
+    } else {
+        refusal.after_beginning()
     }
 }

@@ -36,7 +36,11 @@ pub fn of(model: &str, voice: Option<&Value>, has_kokoro: bool) -> Answer<Option
         },
         alias if is_alias(alias) => {
             let usual = (alias == BETTER_ALIAS).then(Voice::default);
-            Ok(voice.and_then(known).or(usual).filter(|_| has_kokoro))
+            Ok(if has_kokoro {
+                voice.and_then(known).or(usual)
+            } else {
+                None
+            })
         }
         _ => {
             let reason = format!("must be \"{SPEECH}\" or \"{BETTER_SPEECH}\", not {model:?}");

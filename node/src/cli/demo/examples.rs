@@ -76,7 +76,8 @@ impl Examples {
     pub fn arguments(&self, call: &Call) -> Fields {
         let of_random_row = || {
             let server = self.server(&call.server)?;
-            let (tool, mut row) = (server.tool(&call.tool)?, fastrand::choice(server.table())?);
+            let tool = server.tool(&call.tool)?;
+            let mut row = fastrand::choice(server.table())?;
             row.retain(|column, _| tool.required.contains_key(column));
             Some(row)
         };

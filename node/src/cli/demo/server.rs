@@ -58,7 +58,8 @@ async fn respond(
     line: String,
 ) -> Option<Value> {
     let request: Value = serde_json::from_str(&line).ok()?;
-    let (id, params) = (request.get("id")?, &request["params"]);
+    let id = request.get("id")?;
+    let params = &request["params"];
     let error = |code: i64, message: &str| {
         Some(json!({ "jsonrpc": "2.0", "id": id, "error": { "code": code, "message": message } }))
     };

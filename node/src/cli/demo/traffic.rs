@@ -28,7 +28,8 @@ pub async fn prepare<'a>(
     admin: &Client,
     examples: &'a Examples,
 ) -> Result<Traffic<'a>, CliError> {
-    let (mut clients, held) = (BTreeMap::new(), &examples.approval);
+    let mut clients = BTreeMap::new();
+    let held = &examples.approval;
     for call in examples.traffic.iter().chain([held]) {
         let name = call.caller.as_str();
         if let Entry::Vacant(entry) = clients.entry(name) {

@@ -19,9 +19,12 @@ pub(super) async fn check(node: Option<&Target>, config: &Config) -> Vec<Check> 
             Restriction::all(launcher.support().await, config.upstream.sandbox_proxy)
         }
     };
-    let check = |Restriction { name, holds, detail }| match holds {
-        true => Check::new(&format!("sandbox: {name}"), Verdict::Ok, detail),
-        false => Check::note(&format!("sandbox: {name}"), format!("not enforced: {detail}")),
+    let check = |Restriction { name, holds, detail }| {
+        if holds {
+            Check::new(&format!("sandbox: {name}"), Verdict::Ok, detail)
+        } else {
+            Check::note(&format!("sandbox: {name}"), format!("not enforced: {detail}"))
+        }
     };
     restrictions.into_iter().map(check).collect()
 }

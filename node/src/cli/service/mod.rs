@@ -181,8 +181,16 @@ fn unit_for(target: &Target, args: &InstallArgs) -> Result<Unit, CliError> {
         },
         config: config_file,
         data: absolute(&data)?,
-        search_path: env::var("PATH").ok().filter(|_| scope == Scope::User),
-        working_folder: env::current_dir().ok().filter(|_| scope == Scope::User),
+        search_path: if scope == Scope::User {
+            env::var("PATH").ok()
+        } else {
+            None
+        },
+        working_folder: if scope == Scope::User {
+            env::current_dir().ok()
+        } else {
+            None
+        },
         stop_timeout_s: stop_ms.div_ceil(1000) + STOP_MARGIN_S,
     })
 }
@@ -335,7 +343,9 @@ fn status(output: Output) -> Result<(), CliError> {
             Err(error) => failure = Some(error),
         }
     }
-    if let Some(error) = failure.filter(|_| services.is_empty()) {
+    if let Some(error) = failure
+        && services.is_empty()
+    {
         return Err(error);
     }
     output.show(Value::Array(services), |services: Vec<Value>| {

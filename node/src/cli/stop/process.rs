@@ -86,9 +86,10 @@ impl Process {
 fn systemctl_stop(groups: &str, is_main: bool) -> Option<String> {
     let group = groups.lines().rfind(|group| group.ends_with(".service"));
     let unit = group.and_then(|group| group.rsplit('/').next());
-    let systemctl = match groups.contains("/user@") {
-        true => "systemctl --user",
-        false => "sudo systemctl",
+    let systemctl = if groups.contains("/user@") {
+        "systemctl --user"
+    } else {
+        "sudo systemctl"
     };
     (is_main || unit == Some(SERVICE)).then(|| format!("{systemctl} stop {}", unit.unwrap_or(SERVICE)))
 }

@@ -45,7 +45,8 @@ fn commands_in_text(page: &str) -> Vec<String> {
 /// The lines of all shell blocks, continued lines joined.
 fn shell_lines(page: &str) -> Vec<String> {
     let mut lines: Vec<String> = Vec::new();
-    let (mut is_shell, mut is_continued) = (false, false);
+    let mut is_shell = false;
+    let mut is_continued = false;
     for line in page.lines() {
         if let Some(language) = line.strip_prefix("```") {
             // Marks such as `fails` can follow the language.

@@ -26,7 +26,8 @@ A metric that says whether something is true has the value 1 or 0.
 /// Adds a node with a certificate, scheduled backups, a secret source and a language model to the cluster of `first`.
 async fn node_with_all_parts(first: &Bed, folder: &Path) -> Bed {
     write_pair(folder);
-    let (folder, host) = (folder.display(), &first.host);
+    let folder = folder.display();
+    let host = &first.host;
     let parts: Config = toml::from_str(&format!(
         "edge.tls = {{ certificate_file = '{folder}/cert.pem', key_file = '{folder}/key.pem' }}
          backup.folder = '{folder}'
@@ -97,7 +98,8 @@ async fn the_page_has_every_metric() {
                     ""
                 };
                 let labels = code_list(family.samples[0].labels.iter().map(|(name, _)| *name));
-                let (name, help) = (family.name, cell(family.help));
+                let name = family.name;
+                let help = cell(family.help);
                 let _ = writeln!(page, "| `{name}{ending}` | {kind} | {labels} | {help} |");
             }
         }

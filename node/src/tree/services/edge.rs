@@ -128,7 +128,8 @@ pub fn port(api: &ApiState) -> Port {
         meter: Arc::new(api.language_model.clone()),
         budgets: Budgets::default(),
     });
-    let (api, routed_mcp) = (api.clone(), mcp.clone());
+    let api = api.clone();
+    let routed_mcp = mcp.clone();
     let pages = Pages::new(move || {
         let routes = troupe_edge_api::routes(api.clone())
             .merge(troupe_edge_mcp::routes(routed_mcp))
@@ -148,13 +149,12 @@ pub(super) fn children(
     ground: &ServiceDependencies<'_>,
     peer_streams: mpsc::Receiver<HttpStream>,
 ) -> Vec<ChildSpec> {
-    let (top, port) = (ground.top, port(state));
+    let top = ground.top;
+    let port = port(state);
     let peer_streams = Arc::new(Mutex::new(peer_streams));
     let peers = peers::child(state, top.child("peers"), port.pages.clone(), peer_streams);
-    let (limits, listener) = (
-        ConnectionLimits::new(&state.config.edge),
-        Arc::clone(&ground.listener),
-    );
+    let limits = ConnectionLimits::new(&state.config.edge);
+    let listener = Arc::clone(&ground.listener);
     let mailbox = Mailbox::new(&state.system, state.edge_path.clone(), EDGE_MAILBOX_MESSAGES_MAX);
     let edge = ChildSpec::actor(mailbox, move || {
         Edge::new(port.clone(), limits.clone(), Arc::clone(&listener))

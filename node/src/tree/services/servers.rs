@@ -88,7 +88,8 @@ pub(super) fn build(
             Arc::clone(&catalogs),
             ground.store.clone(),
         );
-        let (path, sources) = (top.child("secret_sources"), records.secret_sources.clone());
+        let path = top.child("secret_sources");
+        let sources = records.secret_sources.clone();
         children
             .last
             .push(secret_sources::child(system, path, sources, in_use));
@@ -98,7 +99,8 @@ pub(super) fn build(
         upstreams.exchange_tokens(exchange);
     }
     upstreams.gate().limit_by(Arc::new(records.limits.clone()));
-    let (weak, policy) = (upstreams.downgrade(), access.policy().clone());
+    let weak = upstreams.downgrade();
+    let policy = access.policy().clone();
     let is_personal =
         move |server: &ServerName| weak.upgrade().is_none_or(|up| up.has_personal_accounts(server));
     let approvals = ApprovalsHandle::new(store, policy, audit_log.clone(), guards.clone(), is_personal);
@@ -112,7 +114,8 @@ pub(super) fn build(
         is_registered,
     ));
     guards.tag_uris_with(ground.cluster_key.as_bytes());
-    let (offered, registered) = (upstreams.downgrade(), registry.clone());
+    let offered = upstreams.downgrade();
+    let registered = registry.clone();
     guards.on_offers(Box::new(move |server| match (offered.upgrade(), server) {
         (Some(upstreams), Some(server)) => upstreams.tools_changed(server),
         (Some(upstreams), None) => registered

@@ -114,9 +114,13 @@ pub fn tracking() -> Vec<Step> {
             )
         }),
         Step::Reads(|request| {
-            let (orders, report, example) = (result(request, 0), result(request, 1), result(request, 2));
-            let (orders, depot) = (name_of(&orders), depot(request));
-            let (running, on_time) = (word_after(&report, "status"), word_after(&example, "status"));
+            let orders = result(request, 0);
+            let report = result(request, 1);
+            let example = result(request, 2);
+            let orders = name_of(&orders);
+            let depot = depot(request);
+            let running = word_after(&report, "status");
+            let on_time = word_after(&example, "status");
             runs(&format!(
                 r#"const orders = await result("{orders}");
 const parcels = await Promise.all(orders.map(({{ order }}) => call("shipping__track_order", {{ order }})));
@@ -162,8 +166,11 @@ pub fn price_correction() -> Vec<Step> {
             reads_database(&format!("SELECT {key}, {price} FROM {table}"))
         }),
         Step::Reads(|request| {
-            let ([_, key, price], question, rows) = (schema(request), question(request), result(request, 1));
-            let (sheet, rows) = (word_after(&question, "Table"), name_of(&rows));
+            let [_, key, price] = schema(request);
+            let question = question(request);
+            let rows = result(request, 1);
+            let sheet = word_after(&question, "Table");
+            let rows = name_of(&rows);
             let (_, columns) = question.split_once("Columns").unwrap();
             let article = word(columns, |word| word.contains("article"));
             let listed = word(columns, |word| word.contains("price"));
@@ -173,7 +180,8 @@ pub fn price_correction() -> Vec<Step> {
             ))
         }),
         Step::Reads(|request| {
-            let ([table, key, price], differences) = (schema(request), result(request, 2));
+            let [table, key, price] = schema(request);
+            let differences = result(request, 2);
             let mut updates = Vec::new();
             for (article, listed) in figures(&differences) {
                 // The result also names its sources, with their numbers of rows.
@@ -204,7 +212,9 @@ pub fn invoice_totals() -> Vec<Step> {
             calls("files__read_text_file", json!({ "path": path }))
         }),
         Step::Reads(|request| {
-            let (listing, example, folder) = (result(request, 0), result(request, 1), folder(request));
+            let listing = result(request, 0);
+            let example = result(request, 1);
+            let folder = folder(request);
             let listing = name_of(&listing);
             let supplier = word(&example, |word| word.starts_with("Suppl"));
             let total = word(&example, |word| word.starts_with("Total"));

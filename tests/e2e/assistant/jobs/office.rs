@@ -14,7 +14,8 @@ pub type Cents = BTreeMap<String, u64>;
 /// Adds the servers, and returns the folder of the file server; `None` if a part is missing.
 pub async fn add_servers(node: &Node) -> Option<PathBuf> {
     let scratch = node.scratch();
-    let (files, repository) = (scratch.join("files"), scratch.join("repository"));
+    let files = scratch.join("files");
+    let repository = scratch.join("repository");
     std::fs::create_dir(&files).unwrap();
     let mut git = Command::new("git");
     assert!(
@@ -50,7 +51,9 @@ pub fn write_shipments(files: &Path) -> Cents {
     let mut totals = Cents::new();
     for number in 100_000..112_000 {
         let carrier = ["Nordpost", "Velox", "Hansa", "Kurier"][random.usize(..4)];
-        let (day, weight, cents) = (random.u8(1..29), random.u8(1..32), random.u64(390..4_000));
+        let day = random.u8(1..29);
+        let weight = random.u8(1..32);
+        let cents = random.u64(390..4_000);
         csv += &format!(
             "S{number},2026-02-{day:02},{carrier},{weight}.5,{}\n",
             euros(cents)
@@ -68,7 +71,8 @@ pub fn write_invoices(folder: &Path) -> Cents {
     let mut totals = Cents::new();
     for number in 1..=40 {
         let supplier = ["Northwind", "Contoso", "Fabrikam", "Adatum", "Litware"][random.usize(..5)];
-        let (mut invoice, mut total) = (format!("Invoice 2026-{number:03}\nSupplier: {supplier}\n\n"), 0);
+        let mut invoice = format!("Invoice 2026-{number:03}\nSupplier: {supplier}\n\n");
+        let mut total = 0;
         for item in 1..=10 {
             let cents = random.u64(500..90_000);
             invoice += &format!(
@@ -87,7 +91,9 @@ pub fn write_invoices(folder: &Path) -> Cents {
 /// Fills the database with 400 products, of which 7 have a wrong price. Returns the ID of the price list, and its prices.
 pub async fn add_products(node: &Node) -> (Value, Cents) {
     let mut random = fastrand::Rng::with_seed(3);
-    let (mut sheet, mut rows, mut prices) = ("article_no,list_price\n".to_owned(), Vec::new(), Cents::new());
+    let mut sheet = "article_no,list_price\n".to_owned();
+    let mut rows = Vec::new();
+    let mut prices = Cents::new();
     for number in 100..500 {
         let cents = random.u64(100..20_000);
         let stored = if number % 57 == 13 { cents + 50 } else { cents };

@@ -27,7 +27,8 @@ async fn run(node: &Node, script: &Script, name: &str, message: Value, steps: Ve
     if turn["status"] == "approval_needed" {
         turn = chat.decide(&approval(&turn)).await;
     }
-    let (requests, answer) = (script.requests(), turn["answer"].as_str().unwrap());
+    let requests = script.requests();
+    let answer = turn["answer"].as_str().unwrap();
     assert!(
         turn["status"] == "answered" && !answer.contains("(Note:"),
         "{name}: {turn:#}"
@@ -46,7 +47,8 @@ async fn run(node: &Node, script: &Script, name: &str, message: Value, steps: Ve
 
 /// The model and its scripts name only tools of the first request, which has the usual number of them.
 fn assert_only_offered_tools(requests: &[Value]) {
-    let (offered, tool_tokens) = (tool_names(&requests[0]), tokens(&requests[0]["tools"]));
+    let offered = tool_names(&requests[0]);
+    let tool_tokens = tokens(&requests[0]["tools"]);
     assert!(
         offered.len() >= TOOLS_MIN && tool_tokens >= TOOL_TOKENS_MIN,
         "{tool_tokens} tokens: {offered:?}"

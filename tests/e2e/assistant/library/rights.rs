@@ -70,7 +70,8 @@ impl Shelf {
             secret,
             ids,
         } = self;
-        let (api, key) = (node.api.with_key(Some(&user.key)), user.key.as_str());
+        let api = node.api.with_key(Some(&user.key));
+        let key = user.key.as_str();
         let check = |way: &str, seen: &str, mark: &str| {
             assert_eq!(
                 seen.contains(mark),
@@ -175,7 +176,8 @@ async fn wait_everywhere(cluster: &Cluster, shelves: &[Shelf], days: u32) {
 }
 
 async fn assert_cannot_write(node: &Node, user: &User, shelf: &Shelf) {
-    let (api, collection) = (node.api.with_key(Some(&user.key)), shelf.collection);
+    let api = node.api.with_key(Some(&user.key));
+    let collection = shelf.collection;
     let upload = api.request(
         Method::POST,
         &format!("/api/v1/documents?name=new.txt&collection={collection}"),
@@ -194,7 +196,8 @@ async fn assert_cannot_write(node: &Node, user: &User, shelf: &Shelf) {
 #[tokio::test]
 async fn three_users_on_three_nodes_find_what_their_rights_allow() {
     let cluster = Cluster::start(3).await;
-    let (nodes, first) = (&cluster.nodes, &cluster.nodes[0]);
+    let nodes = &cluster.nodes;
+    let first = &cluster.nodes[0];
     let ada = add_user(first, "ada").await;
     let ben = add_user(first, "ben").await;
     let cleo = add_user(first, "cleo").await;

@@ -59,7 +59,8 @@ fn sentence(number: usize, colour: &str) -> String {
 /// Of so many files, ten change and ten vanish.
 async fn files_are_mirrored(count: usize) {
     let node = Node::start().await;
-    let (api, folder) = (&node.api, node.scratch().join("depot"));
+    let api = &node.api;
+    let folder = node.scratch().join("depot");
     for number in 0..count {
         write(&folder, &path(number), sentence(number, "green"));
     }
@@ -72,9 +73,11 @@ async fn files_are_mirrored(count: usize) {
     );
     let before = ids(&node).await;
     assert_eq!(before.len(), count);
-    let (citation, vanished_citation) = (cited(api, &word(0)).await, cited(api, &word(10)).await);
+    let citation = cited(api, &word(0)).await;
+    let vanished_citation = cited(api, &word(10)).await;
 
-    let (mut changed, mut vanished) = (Vec::new(), Vec::new());
+    let mut changed = Vec::new();
+    let mut vanished = Vec::new();
     for number in 0..10 {
         // The size stays the same.
         write(&folder, &path(number), sentence(number, "amber"));
@@ -131,7 +134,8 @@ async fn files_are_mirrored(count: usize) {
     let shown = node.cli(&["document", "show", &path(0), "--json"]).await.json();
     assert_eq!(shown["document"]["version"], 2, "{shown}");
 
-    let (empty, other) = (node.scratch().join("empty"), node.scratch().join("other"));
+    let empty = node.scratch().join("empty");
+    let other = node.scratch().join("other");
     fs::create_dir(&empty).unwrap();
     write(&other, "letter.txt", "We thank you for your order.");
     for (wrong, reason) in [
@@ -241,7 +245,8 @@ async fn a_mirror_that_is_not_whole_fails_until_it_is() {
 #[tokio::test]
 async fn watch_follows_the_folder_and_outlasts_the_node() {
     let mut node = Node::start().await;
-    let (folder, screen) = (node.scratch().join("depot"), node.scratch().join("screen"));
+    let folder = node.scratch().join("depot");
+    let screen = node.scratch().join("screen");
     write(&folder, "a.txt", sentence(0, "green"));
     write(&folder, "b.txt", sentence(1, "green"));
     let output = File::create(&screen).unwrap();
@@ -335,7 +340,8 @@ async fn add_takes_folders_and_replaces_only_on_request() {
 #[tokio::test]
 async fn an_added_copy_of_a_synced_file_outlasts_that_file() {
     let node = Node::start().await;
-    let (folder, copy) = (node.scratch().join("depot"), node.scratch().join("signed.txt"));
+    let folder = node.scratch().join("depot");
+    let copy = node.scratch().join("signed.txt");
     for (number, path) in ["draft.txt", "a.txt", "b.txt"].into_iter().enumerate() {
         write(&folder, path, sentence(number, "green"));
     }

@@ -45,7 +45,8 @@ async fn rules_stand_in_for_a_failed_model_and_results_are_kept() {
 
 #[tokio::test]
 async fn what_a_content_filter_refuses_reaches_no_model_again() {
-    let (script, spare) = (Script::start(200_000, 0).await, Stage::start(&[]).await);
+    let script = Script::start(200_000, 0).await;
+    let spare = Stage::start(&[]).await;
     let node = script.node().await;
     node.cli(&["llm", "add", &spare.model_url, "--name", "spare"])
         .await
@@ -72,7 +73,8 @@ async fn what_a_content_filter_refuses_reaches_no_model_again() {
 
 #[tokio::test]
 async fn the_model_hears_of_a_change_that_timed_out_and_of_calls_that_were_not_made() {
-    let (script, shop) = (Script::start(200_000, 0).await, Stage::start(&["call 7"]).await);
+    let script = Script::start(200_000, 0).await;
+    let shop = Stage::start(&["call 7"]).await;
     let options = NodeOptions::default().environment("TROUPE_CONVERSATION_APPROVAL", "auto");
     let node = script.node_with(options).await;
     let server = json!({ "name": "shop", "url": shop.tools_url, "tool_timeouts_ms": { "pay_order": 1_000 } });
@@ -174,7 +176,8 @@ async fn a_chain_of_three_tools_ends_at_another_node() {
     for node in &cluster.nodes {
         wait_found(&node.api).await;
     }
-    let (victim, api) = (2, cluster.nodes[0].api.clone());
+    let victim = 2;
+    let api = cluster.nodes[0].api.clone();
     let id = open_at(&cluster, victim).await;
     script.then([
         calls("lab__discard_sample", json!({ "n": 1 })),

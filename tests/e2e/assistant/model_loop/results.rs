@@ -126,7 +126,8 @@ async fn small_results_arrive_unchanged_and_large_ones_are_read_by_range() {
     );
     assert!(has_picture(&request, &format!("png;base64,{PIXEL}\"")));
 
-    let (whole, (shown, note)) = (rows(3_000), results[3].rsplit_once("\n\n[").unwrap());
+    let whole = rows(3_000);
+    let (shown, note) = results[3].rsplit_once("\n\n[").unwrap();
     let rest = whole.strip_prefix(shown).unwrap();
     assert!(
         results[4].contains(&rest.chars().take(50_000).collect::<String>()),
@@ -161,16 +162,15 @@ async fn small_results_arrive_unchanged_and_large_ones_are_read_by_range() {
 async fn attachments_arrive_in_the_message() {
     let script = Script::start(200_000, 0).await;
     let node = script.node().await;
-    let (lease, orders) = (
-        node.scratch().join("lease.txt"),
-        node.scratch().join("orders.csv"),
-    );
+    let lease = node.scratch().join("lease.txt");
+    let orders = node.scratch().join("orders.csv");
     std::fs::write(&lease, "The rent is 950 euros a month.").unwrap();
     let lines: String = (1..=1_000).map(|number| format!("{number},0.10\n")).collect();
     std::fs::write(&orders, format!("order_id,amount\n{lines}")).unwrap();
     let sql = json!({ "sql": "SELECT sum(amount) FROM orders WHERE order_id < 778" });
     script.then([calls("troupe__query_tables", sql), Step::Says("Summed.")]);
-    let (lease, orders) = (lease.display().to_string(), orders.display().to_string());
+    let lease = lease.display().to_string();
+    let orders = orders.display().to_string();
     node.cli(&[
         "ask",
         "--document",

@@ -180,7 +180,8 @@ pub fn tool_names(request: &Value) -> Vec<&str> {
 pub fn assert_grow(requests: &[Value]) {
     for (number, pair) in requests.windows(2).enumerate() {
         for list in ["tools", "messages"] {
-            let (before, after) = (pair[0][list].to_string(), pair[1][list].to_string());
+            let before = pair[0][list].to_string();
+            let after = pair[1][list].to_string();
             assert!(
                 after.starts_with(before.trim_end_matches(']')),
                 "{list} after request {number}:\n{before}\n{after}"
@@ -194,9 +195,10 @@ async fn complete(State(shared): State<Arc<Shared>>, Json(request): Json<Value>)
     let last = messages.last().unwrap();
     let said = last["content"].as_str().unwrap_or_default();
     if request["tools"][0]["function"]["name"] == "get_weather" {
-        return match last["role"] == "tool" {
-            true => reply(Step::Says("It is sunny in Paris."), &request),
-            false => reply(calls("get_weather", json!({ "city": "Paris" })), &request),
+        return if last["role"] == "tool" {
+            reply(Step::Says("It is sunny in Paris."), &request)
+        } else {
+            reply(calls("get_weather", json!({ "city": "Paris" })), &request)
         };
     }
     shared.requests.lock().unwrap().push(request.clone());
@@ -299,10 +301,8 @@ async fn serve_tools(State(shared): State<Arc<Shared>>, Json(message): Json<Valu
             json!({ "tools": tools })
         }
         "tools/call" => {
-            let (name, n) = (
-                message["params"]["name"].as_str().unwrap(),
-                &message["params"]["arguments"]["n"],
-            );
+            let name = message["params"]["name"].as_str().unwrap();
+            let n = &message["params"]["arguments"]["n"];
             shared
                 .tool_calls
                 .lock()

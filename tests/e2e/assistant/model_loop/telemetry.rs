@@ -8,7 +8,8 @@ use super::script::{Script, Step, calls};
 
 #[tokio::test]
 async fn spans_have_the_attributes_that_the_conventions_require() {
-    let (script, collector) = (Script::start(200_000, 0).await, CollectorStandIn::start().await);
+    let script = Script::start(200_000, 0).await;
+    let collector = CollectorStandIn::start().await;
     let options = NodeOptions::default().environment("TROUPE_TELEMETRY_ENDPOINT", &collector.url);
     let node = script.node_with(options).await;
     script.then([

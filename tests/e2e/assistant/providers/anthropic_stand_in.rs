@@ -51,7 +51,8 @@ fn read(headers: &HeaderMap, request: &Value) -> Result<Prompt, String> {
     let mut prompt = Prompt::default();
     add_part(&mut prompt, &request["tools"]);
     add_part(&mut prompt, &request["system"]);
-    let (mut awaited, mut ids) = (Vec::new(), Vec::new());
+    let mut awaited = Vec::new();
+    let mut ids = Vec::new();
     for message in items(&request["messages"]) {
         let blocks = items(&message["content"]);
         let results = blocks.iter().take_while(|block| block["type"] == "tool_result");

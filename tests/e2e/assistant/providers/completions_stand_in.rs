@@ -127,12 +127,13 @@ fn read(request: &Value) -> Result<Prompt, String> {
             prompt.news.clear();
         } else if message["role"] == "user" {
             prompt.news.push(News::Text(text_of(content)));
-            prompt.news.extend(items(content).iter().map(
-                |part| match part["image_url"]["url"].is_string() {
-                    true => News::Picture,
-                    false => News::Text(text_of(&part["text"])),
-                },
-            ));
+            prompt.news.extend(items(content).iter().map(|part| {
+                if part["image_url"]["url"].is_string() {
+                    News::Picture
+                } else {
+                    News::Text(text_of(&part["text"]))
+                }
+            }));
         }
     }
     require(awaited.is_empty(), UNANSWERED)?;

@@ -51,7 +51,8 @@ cases! {
 #[tokio::test]
 async fn a_model_on_this_machine_is_not_asked_through_a_proxy() {
     // A request through this proxy would be answered by its model.
-    let (model, proxy) = (Stage::start(&[]).await, Stage::start(&[]).await);
+    let model = Stage::start(&[]).await;
+    let proxy = Stage::start(&[]).await;
     let node = NodeOptions::default()
         .environment("HTTP_PROXY", proxy.model_url.trim_end_matches("/v1"))
         .environment("NO_PROXY", "")
@@ -96,7 +97,8 @@ fn was_sent(reply: &Reply, value: &str) -> bool {
 /// Each request begins with the request before, and has the reasoning, signatures and IDs of the reply to that.
 fn assert_grows(replies: &[Reply]) {
     for (earlier, later) in replies.iter().zip(&replies[1..]) {
-        let (before, after) = (&earlier.prompt.parts, &later.prompt.parts);
+        let before = &earlier.prompt.parts;
+        let after = &later.prompt.parts;
         assert_eq!(after.get(..before.len()), Some(before.as_slice()));
         for value in &earlier.native {
             assert!(was_sent(later, value), "{value} is not in {after:#?}");
@@ -107,10 +109,8 @@ fn assert_grows(replies: &[Reply]) {
 async fn converse(case: Case) {
     let node = Node::start().await;
     shop::add_to(&node).await;
-    let (before, stand_in) = (
-        StandIn::start(case.before).await,
-        StandIn::start(case.provider).await,
-    );
+    let before = StandIn::start(case.before).await;
+    let stand_in = StandIn::start(case.provider).await;
     let question = format!("Show the {BOTH_TOOLS} of the lamp.");
 
     // Another provider writes the beginning of the conversation.

@@ -75,9 +75,10 @@ fn read(_: &HeaderMap, request: &Value) -> Result<Prompt, String> {
             (_, Some("user")) => {
                 prompt.news.push(News::Text(text_of(&item["content"])));
                 prompt.news.extend(items(&item["content"]).iter().map(|part| {
-                    match part["type"] == "input_image" {
-                        true => News::Picture,
-                        false => News::Text(text_of(&part["text"])),
+                    if part["type"] == "input_image" {
+                        News::Picture
+                    } else {
+                        News::Text(text_of(&part["text"]))
                     }
                 }));
             }
@@ -107,12 +108,13 @@ fn write(reply: &mut Reply) -> Vec<Value> {
     for (index, item) in output.iter().enumerate() {
         let begun = json!({ "type": item["type"], "call_id": item["call_id"], "name": item["name"] });
         events.push(json!({ "type": "response.output_item.added", "output_index": index, "item": begun }));
-        let (kind, whole) = match item["type"] == "message" {
-            true => ("response.output_text.delta", reply.text.clone()),
-            false => (
+        let (kind, whole) = if item["type"] == "message" {
+            ("response.output_text.delta", reply.text.clone())
+        } else {
+            (
                 "response.function_call_arguments.delta",
                 text_of(&item["arguments"]),
-            ),
+            )
         };
         let pieces = halves(&whole).into_iter().filter(|piece| !piece.is_empty());
         events.extend(pieces.map(|piece| json!({ "type": kind, "output_index": index, "delta": piece })));

@@ -99,7 +99,8 @@ async fn assert_answers(node: &Node) {
 #[tokio::test]
 async fn an_expired_token_is_renewed_for_each_api() {
     let folder = tempfile::tempdir().unwrap();
-    let (config, file) = (folder.path().join("cluster.toml"), folder.path().join("token"));
+    let config = folder.path().join("cluster.toml");
+    let file = folder.path().join("token");
     let settings = format!(
         "[secrets.login]\ncommand = [\"cat\", {file:?}]\n[secrets.env]\nenvironment = true\npaths = [\"PROJECT\"]\n"
     );
@@ -112,7 +113,8 @@ async fn an_expired_token_is_renewed_for_each_api() {
     let options = NodeOptions::default().arguments(&["--config", config.to_str().unwrap()]);
     let node = options.environment("PROJECT", PLANTED).start().await;
 
-    let (mut tasks, mut url) = (JoinSet::new(), String::new());
+    let mut tasks = JoinSet::new();
+    let mut url = String::new();
     for provider in [&ANTHROPIC, &GEMINI, &OPENAI_RESPONSES, &OPENAI] {
         url = start_gate(provider, &tokens, &mut tasks).await;
         let api = provider.api.unwrap_or("chat_completions");

@@ -176,7 +176,8 @@ async fn serve(
 
 /// The model calls the trial's tool or the shop's, and then says what it has got.
 fn reply_to(prompt: Prompt, earlier: &[Reply]) -> Reply {
-    let (mut asked, mut got) = (String::new(), Vec::new());
+    let mut asked = String::new();
+    let mut got = Vec::new();
     for news in &prompt.news {
         match news {
             News::Text(text) => asked.push_str(text),

@@ -47,7 +47,8 @@ fn each_once(random: &mut Rng) -> Vec<Event> {
     let mut events = EVENTS.to_vec();
     random.shuffle(&mut events);
     let place = |wanted: Event| events.iter().position(|event| *event == wanted).unwrap();
-    let (join, removal) = (place(Event::Join), place(Event::Removal));
+    let join = place(Event::Join);
+    let removal = place(Event::Removal);
     if removal < join {
         events.swap(join, removal);
     }
@@ -56,7 +57,8 @@ fn each_once(random: &mut Rng) -> Vec<Event> {
 
 /// So many events that keep three to five nodes.
 fn any_events(random: &mut Rng, count: usize) -> Vec<Event> {
-    let (mut events, mut nodes) = (Vec::new(), NODES_MIN);
+    let mut events = Vec::new();
+    let mut nodes = NODES_MIN;
     while events.len() < count {
         let event = EVENTS[random.usize(..EVENTS.len())];
         match event {

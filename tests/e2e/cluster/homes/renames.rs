@@ -48,13 +48,19 @@ async fn is_refused(api: &Api, server: &str) -> bool {
 
 #[tokio::test]
 async fn a_renamed_server_keeps_its_files_and_rights_through_a_kill_and_a_revert() {
-    let (Some(_), Some(packages), Some(line)) =
-        (parts::sandbox(), parts::npm_packages(), parts::memory_in_home())
-    else {
+    let Some(_) = parts::sandbox() else {
+        return;
+    };
+    let Some(packages) = parts::npm_packages() else {
+        return;
+    };
+    let Some(line) = parts::memory_in_home() else {
         return;
     };
     let server = |name: &str| {
-        let (command, args, packages) = (json!(line[0]), json!(line[1..]), json!([packages]));
+        let command = json!(line[0]);
+        let args = json!(line[1..]);
+        let packages = json!([packages]);
         format!(
             "[servers.{name}]\ncommand = {command}\nargs = {args}\nsandbox = {{ allow_read = {packages} }}\n"
         )

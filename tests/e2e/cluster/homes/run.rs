@@ -503,7 +503,8 @@ impl Run {
     }
 
     async fn back_up(&mut self) {
-        let (node, file) = (self.any_node(), self.backup_file());
+        let node = self.any_node();
+        let file = self.backup_file();
         self.wait_saved().await;
         self.record(format!("back up at node-{node}"));
         self.cluster.nodes[node].cli(&["backup", &file]).await.ok();
@@ -512,7 +513,8 @@ impl Run {
 
     /// Restores the backup from before the latest events, and makes the next one.
     async fn restore(&mut self) {
-        let (node, file) = (self.any_node(), self.backup_file());
+        let node = self.any_node();
+        let file = self.backup_file();
         self.record(format!("restore at node-{node}"));
         self.cluster.nodes[node]
             .cli(&["restore", &file, "--replace-everything"])
@@ -535,7 +537,8 @@ impl Run {
         for node in self.cluster.live() {
             self.cluster.kill(node).await;
         }
-        let (new, file) = (Node::start().await, self.backup_file());
+        let new = Node::start().await;
+        let file = self.backup_file();
         new.cli(&["restore", &file, "--replace-everything"]).await.ok();
         self.check_at(&new.api, &Keeper::MOVABLE).await;
     }

@@ -23,7 +23,8 @@ async fn a_call_runs_once_when_it_is_approved_after_the_loss_of_its_runner() {
     let Some(mut office) = Office::start().await else {
         return;
     };
-    let (ada, ben) = (office.person("ada").await, office.person("ben").await);
+    let ada = office.person("ada").await;
+    let ben = office.person("ben").await;
     let rule = json!({ "effect": "ask", "callers": ["user:ada", "user:ben"], "servers": ["ledger"], "tools": ["book"] });
     office.admin().post("/api/v1/access/rules", &rule).await.ok();
     let wanted = ada.begin(office.entry, BOOK, &held("wanted")).await;

@@ -127,7 +127,8 @@ async fn call_tool_and_virtual_servers_lead_to_long_calls(office: &Office, ada: 
     api.put("/api/v1/virtual/desk", &json!({ "items": [item] }))
         .await
         .ok();
-    let (desk, arguments) = (ada.at("/mcp/virtual/desk"), json!({ "entry": "virtual" }));
+    let desk = ada.at("/mcp/virtual/desk");
+    let arguments = json!({ "entry": "virtual" });
     let id = desk.begin(office.entry, "enter", &arguments).await;
     assert_eq!(desk.begin(office.third, "enter", &arguments).await, id);
     office.ledger.release("virtual");
@@ -138,7 +139,8 @@ async fn call_tool_and_virtual_servers_lead_to_long_calls(office: &Office, ada: 
 async fn a_question_reaches_the_waiting_caller(office: &Office, ada: &Caller) {
     let url = office.cluster.nodes[office.entry].url("/mcp/servers/ledger");
     for era in Era::BOTH {
-        let (person, entry) = (Person::default(), format!("signed-{era:?}"));
+        let person = Person::default();
+        let entry = format!("signed-{era:?}");
         let client = mcp::connect_as(person.clone(), &url, Some(&ada.key), era)
             .await
             .unwrap();
@@ -152,7 +154,8 @@ async fn a_question_reaches_the_waiting_caller(office: &Office, ada: &Caller) {
 async fn a_guard_masks_the_kept_result(office: &Office, ada: &Caller) {
     let guard = ["guard", "set", "privacy", "--find", "email", "--place", "results"];
     office.cluster.nodes[office.runner].cli(&guard).await.ok();
-    let (tool, arguments) = ("ledger__book_with_receipt", held("receipt"));
+    let tool = "ledger__book_with_receipt";
+    let arguments = held("receipt");
     let id = ada.begin(office.entry, tool, &arguments).await;
     office.ledger.release("receipt");
     let joined = ada.finish(office.third, tool, &arguments).await;

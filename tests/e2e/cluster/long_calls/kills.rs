@@ -17,10 +17,8 @@ async fn a_call_survives_the_node_through_which_it_came() {
     for entry in ["early", "waiting"] {
         office.ledger.wait("booked", entry, 1).await;
     }
-    let (data, arguments) = (
-        office.cluster.nodes[office.entry].data(),
-        held("typed").to_string(),
-    );
+    let data = office.cluster.nodes[office.entry].data();
+    let arguments = held("typed").to_string();
     let command = ["tool", "call", "ledger", "book_patiently", &arguments];
     let kill = async {
         office.ledger.wait("booked", "typed", 1).await;

@@ -108,7 +108,8 @@ impl Office {
     /// All records of tool calls; `None` if a page fails.
     async fn records(&self) -> Option<Vec<Value>> {
         let first = "/api/v1/call-records?tool=book*&limit=500";
-        let (mut records, mut path) = (Vec::new(), first.to_owned());
+        let mut records = Vec::new();
+        let mut path = first.to_owned();
         loop {
             let page = self.admin().try_get(&path).await?;
             records.extend(page["items"].as_array()?.iter().cloned());

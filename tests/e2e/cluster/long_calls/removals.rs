@@ -13,7 +13,8 @@ async fn calls_end_with_their_user_or_server() {
     let Some(office) = Office::start().await else {
         return;
     };
-    let (ada, node) = (office.person("ada").await, &office.cluster.nodes[office.entry]);
+    let ada = office.person("ada").await;
+    let node = &office.cluster.nodes[office.entry];
     let ended = ada.begin(office.entry, BOOK, &held("ended")).await;
     office.ledger.release("ended");
     ada.wait_state(office.entry, &ended, "succeeded").await;

@@ -12,11 +12,13 @@ async fn a_restore_sends_no_call_again() {
     let Some(office) = Office::start().await else {
         return;
     };
-    let (asked, at) = ("ledger__book_structured", office.entry);
+    let asked = "ledger__book_structured";
+    let at = office.entry;
     let rule =
         json!({ "effect": "ask", "callers": ["everyone"], "servers": ["*"], "tools": ["book_structured"] });
     office.admin().post("/api/v1/access/rules", &rule).await.ok();
-    let (ada, node) = (office.person("ada").await, &office.cluster.nodes[at]);
+    let ada = office.person("ada").await;
+    let node = &office.cluster.nodes[at];
     let running = ada.begin(at, BOOK, &held("running")).await;
     let approved = ada.begin(at, asked, &held("approved")).await;
     let waiting = ada.begin(at, asked, &held("waiting")).await;
@@ -30,7 +32,8 @@ async fn a_restore_sends_no_call_again() {
     let backup = folder.path().join("backup").display().to_string();
     node.cli(&["backup", &backup]).await.ok();
 
-    let (entries, approve) = (["running", "approved", "waiting"], json!({ "approved": true }));
+    let entries = ["running", "approved", "waiting"];
+    let approve = json!({ "approved": true });
     node.api.post(&used, &approve).await.ok();
     for entry in entries {
         office.ledger.release(entry);
@@ -52,7 +55,10 @@ async fn a_restore_sends_no_call_again() {
 
 #[tokio::test]
 async fn a_write_that_a_restore_has_undone_is_no_plain_success() {
-    let (Some(_), Some(mut command)) = (parts::sandbox(), parts::python_server("notebook.py")) else {
+    let Some(_) = parts::sandbox() else {
+        return;
+    };
+    let Some(mut command) = parts::python_server("notebook.py") else {
         return;
     };
     command.push("lines".to_owned());

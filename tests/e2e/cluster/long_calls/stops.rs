@@ -20,7 +20,8 @@ async fn a_drain_names_running_calls_and_a_stop_makes_them_unknown() {
         office.ledger.wait("booked", entry, 1).await;
     }
 
-    let (node, name) = (&office.cluster.nodes[office.entry], Cluster::name(office.runner));
+    let node = &office.cluster.nodes[office.entry];
+    let name = Cluster::name(office.runner);
     let listed = node.cli(&["call", "list"]).await.stdout;
     assert!(listed.contains(&cut) && !listed.contains("no calls"), "{listed}");
     let drained = node.cli(&["node", "drain", &name]).await;

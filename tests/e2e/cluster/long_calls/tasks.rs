@@ -73,7 +73,8 @@ async fn tasks_are_read_and_cancelled_at_any_node_and_are_limited() {
     let Some(office) = Office::start_with(options).await else {
         return;
     };
-    let (ada, ben) = (office.person("ada").await, office.person("ben").await);
+    let ada = office.person("ada").await;
+    let ben = office.person("ben").await;
     for is_legacy in [false, true] {
         let owner = Client::new(&ada, is_legacy).await;
         let stranger = Client::new(&ben, is_legacy).await;

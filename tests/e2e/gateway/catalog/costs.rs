@@ -45,17 +45,16 @@ async fn a_search() {
             .ok();
         let reading = timed(add_catalog(&node, &registries)).await;
         wait_whole(&node, 10 * PATIENCE).await;
-        let (mut searches, mut plain) = (Vec::new(), Vec::new());
+        let mut searches = Vec::new();
+        let mut plain = Vec::new();
         for words in SEARCHES.iter().cycle().take(800) {
             let path = format!("/api/v1/catalog-entries?limit=20&search={words}");
             searches.push(timed(async { assert_ne!(node.api.get(&path).await.ok()["total"], 0) }).await);
             plain.push(timed(node.api.get("/healthz")).await);
         }
-        let (median, high, plain) = (
-            percentile(&mut searches, 50),
-            percentile(&mut searches, 99),
-            percentile(&mut plain, 50),
-        );
+        let median = percentile(&mut searches, 50);
+        let high = percentile(&mut searches, 99);
+        let plain = percentile(&mut plain, 50);
         let memory_mb = process::resident_bytes(node.pid()) / 1_000_000;
         let measured = format!(
             "{median:.1?}, p99 {high:.1?}; a plain request {plain:.2?}; read in {reading:.1?}; node {memory_mb} MB"
@@ -127,12 +126,14 @@ async fn a_large_registry() {
 #[ignore = "a benchmark"]
 async fn the_sandbox() {
     let Some(_) = parts::sandbox() else { return };
-    let (node, command) = (Node::start().await, [PYTHON, REACHING].map(str::to_owned));
+    let node = Node::start().await;
+    let command = [PYTHON, REACHING].map(str::to_owned);
     let servers = [
         ("plain", "--no-sandbox"),
         ("confined", "--allow-host=example.com"),
     ];
-    let (mut starts, mut calls) = ([Vec::new(), Vec::new()], [Vec::new(), Vec::new()]);
+    let mut starts = [Vec::new(), Vec::new()];
+    let mut calls = [Vec::new(), Vec::new()];
     for (name, option) in servers {
         node.add_server_with(name, &[option, "--idle-stop=100ms"], &command)
             .await;
@@ -178,7 +179,8 @@ async fn idle_servers() {
         process::resident_bytes(node.pid()) as f64 / 1e6
     };
     // The first server loads code that all of them use.
-    let (before, after) = (with_servers(0..1).await, with_servers(1..201).await);
+    let before = with_servers(0..1).await;
+    let after = with_servers(1..201).await;
     figure(
         "200 idle servers",
         format!("{:.1} MB more than the {before:.1} MB with one", after - before),

@@ -111,7 +111,8 @@ pub async fn wait_whole(node: &Node, within: std::time::Duration) -> Value {
 
 #[tokio::test]
 async fn a_first_reading_survives_errors_and_goes_on_after_a_restart() {
-    let (registry, mut node) = (ListServer::start(2).await, Node::start().await);
+    let registry = ListServer::start(2).await;
+    let mut node = Node::start().await;
     registry.fill(20);
     registry.list().failing = Some((14, 4, "0"));
     let added = run(&node, &format!("catalog add company {}", registry.url))
@@ -151,7 +152,8 @@ async fn only_a_whole_reading_removes_entries() {
     let Some(packages) = Registries::start().await else {
         return;
     };
-    let (registry, node) = (ListServer::start(2).await, packages.node().start().await);
+    let registry = ListServer::start(2).await;
+    let node = packages.node().start().await;
     let official = json!({ "status": "deprecated", "statusMessage": "Use the successor" });
     let deprecated = json!({ "server": greeter("1.0.0"), "_meta": { "io.modelcontextprotocol.registry/official": official } });
     registry.list().versions.push((deprecated.to_string(), true));

@@ -119,7 +119,8 @@ async fn a_process_in_a_session_of_its_own_ends_with_the_node() {
     let Some(place) = Place::new().await else { return };
     let request = place.request("1", "setsid sh -c 'echo started; sleep 600'; true");
     let (mut child, running) = place.start(place.best, request).await.unwrap();
-    let (mut output, mut text) = (BufReader::new(child.stdout.take().unwrap()), String::new());
+    let mut output = BufReader::new(child.stdout.take().unwrap());
+    let mut text = String::new();
     output.read_line(&mut text).await.unwrap();
     drop(running);
     let closed = tokio::time::timeout(PATIENCE, output.read_to_string(&mut text));
@@ -130,7 +131,8 @@ async fn a_process_in_a_session_of_its_own_ends_with_the_node() {
 #[tokio::test]
 async fn a_layer_outlasts_upgrades_and_moves_between_overlay_and_copy() {
     let Some(place) = Place::new().await else { return };
-    let (best, plain) = (place.best, place.plain);
+    let best = place.best;
+    let plain = place.plain;
     place.printed(best, "1", "echo one > lib/data; rm lib/code").await;
     let upgraded = place.printed(plain, "2", "echo two >> lib/data; cat lib/*").await;
     assert_eq!(upgraded, ("code2\none\ntwo\nsettings2\n".to_owned(), None));
@@ -151,10 +153,8 @@ async fn a_layer_outlasts_upgrades_and_moves_between_overlay_and_copy() {
     );
 
     // The copy does not go where a link in the layer leads.
-    let (folder, elsewhere) = (
-        place.data.path().join("private/layer/lib"),
-        tempfile::tempdir().unwrap(),
-    );
+    let folder = place.data.path().join("private/layer/lib");
+    let elsewhere = tempfile::tempdir().unwrap();
     fs::remove_dir_all(&folder).unwrap();
     symlink(&elsewhere, folder).unwrap();
     place.printed(plain, "2", "true").await;

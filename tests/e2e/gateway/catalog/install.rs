@@ -45,10 +45,8 @@ async fn an_entry_is_installed_pinned_and_confined_with_its_secret_in_the_vault(
     );
     assert_eq!(call(&node, "hello", "token", "").await.unwrap(), TOKEN);
     let of_install_script = call(&node, "hello", "installation", "").await.unwrap();
-    let (detail, audit) = (
-        node.api.get("/api/v1/servers/hello").await.ok(),
-        node.wait_audited("", "server.install").await,
-    );
+    let detail = node.api.get("/api/v1/servers/hello").await.ok();
+    let audit = node.wait_audited("", "server.install").await;
     for text in [
         of_install_script,
         detail.to_string(),
@@ -270,7 +268,8 @@ async fn a_user_requests_and_an_administrator_decides() {
         let created = node.api.post("/api/v1/keys", &key).await.ok();
         node.api.with_key(created["key"].as_str())
     };
-    let (sales, support) = (user("sales").await, user("support").await);
+    let sales = user("sales").await;
+    let support = user("support").await;
     assert_eq!(sales.get("/api/v1/catalog-entries").await.ok()["total"], 2);
     assert_eq!(sales.get("/api/v1/catalogs").await.ok()[0]["url"], Value::Null);
     for path in [

@@ -213,7 +213,10 @@ async fn a_replaced_python_installs_the_locked_versions_again() {
 
 /// `npx` is the program, or its path.
 pub(super) async fn assert_install_scripts_work(npx: &str) {
-    let (Some(registries), Some(packages)) = (registries().await, parts::npm_packages()) else {
+    let Some(registries) = registries().await else {
+        return;
+    };
+    let Some(packages) = parts::npm_packages() else {
         return;
     };
     let script = "mkdir -p ~/.cache && printf \"$MIRROR,$API_TOKEN\" > ~/.cache/download && node --version > installation.json";

@@ -55,7 +55,8 @@ async fn proxy_to(website: u16) -> u16 {
     let port = listener.local_addr().unwrap().port();
     tokio::spawn(async move {
         while let Ok((client, _)) = listener.accept().await {
-            let (mut client, mut head) = (BufReader::new(client), String::new());
+            let mut client = BufReader::new(client);
+            let mut head = String::new();
             while !head.ends_with("\r\n\r\n") && client.read_line(&mut head).await.unwrap() > 0 {}
             assert!(head.starts_with("CONNECT shop.test:80 "), "{head}");
             client.write_all(b"HTTP/1.1 200 OK\r\n\r\n").await.unwrap();
@@ -98,10 +99,8 @@ impl Outside {
         ]
         .map(Result::unwrap);
         open_up("other/socket");
-        let (tcp, udp) = (
-            TcpListener::bind("127.0.0.1:0").unwrap(),
-            UdpSocket::bind("127.0.0.1:0").unwrap(),
-        );
+        let tcp = TcpListener::bind("127.0.0.1:0").unwrap();
+        let udp = UdpSocket::bind("127.0.0.1:0").unwrap();
         unix.iter()
             .try_for_each(|socket| socket.set_nonblocking(true))
             .unwrap();
@@ -172,7 +171,8 @@ fn assert_all(effects: &[(String, bool)], expected: bool) {
 
 /// Returns the node, with the server `confined`.
 async fn assert_confined(runner: Vec<String>, user: impl Fn(&str) -> bool) -> (Node, Outside) {
-    let (outside, port) = (Outside::new(&runner), website().await);
+    let outside = Outside::new(&runner);
+    let port = website().await;
     let mut options = NodeOptions::default()
         .runner(runner)
         .data(outside.path("data").into());
@@ -187,7 +187,8 @@ async fn assert_confined(runner: Vec<String>, user: impl Fn(&str) -> bool) -> (N
         .await;
     fs::write(outside.path("data/marker"), "content").unwrap();
 
-    let (command, root) = ([PYTHON.to_owned(), outside.path("reaching.py")], outside.path(""));
+    let command = [PYTHON.to_owned(), outside.path("reaching.py")];
+    let root = outside.path("");
     let permissions =
         format!("--allow-read {root}readable --allow-write {root}writable --allow-host localhost:{port}");
     node.add_server_with("confined", &permissions.split(' ').collect::<Vec<_>>(), &command)
@@ -288,7 +289,8 @@ async fn the_restrictions_hold_with_older_versions_of_landlock() {
             .spawn()
             .unwrap();
         let _running = launch.complete(server.id()).await.unwrap();
-        let (mut input, output) = (server.stdin.take().unwrap(), server.stdout.take().unwrap());
+        let mut input = server.stdin.take().unwrap();
+        let output = server.stdout.take().unwrap();
         let mut lines = BufReader::new(output).lines();
         let mut call = async |name: &str, target: &str| {
             let request = json!({ "id": 1, "method": "tools/call", "params": { "name": name, "arguments": { "target": target } } });
@@ -304,7 +306,8 @@ async fn the_restrictions_hold_with_older_versions_of_landlock() {
 #[tokio::test]
 async fn the_log_names_what_is_refused_and_its_advice_works() {
     let Some(_) = parts::sandbox() else { return };
-    let (node, port) = (Node::start().await, website().await);
+    let node = Node::start().await;
+    let port = website().await;
     let file = node.scratch().join("notes.txt").display().to_string();
     fs::write(&file, "content").unwrap();
     node.add_server_with("own", &["--sandbox"], &reaching()).await;
@@ -395,12 +398,16 @@ async fn real_servers_work_with_one_permission() {
         .start()
         .await;
     let folder = node.scratch();
-    let (Some(files), Some(git), Some(time), Some(sqlite)) = (
-        parts::filesystem(&folder),
-        parts::git(&folder),
-        parts::time(),
-        parts::sqlite(&folder.join("shop.db")),
-    ) else {
+    let Some(files) = parts::filesystem(&folder) else {
+        return;
+    };
+    let Some(git) = parts::git(&folder) else {
+        return;
+    };
+    let Some(time) = parts::time() else {
+        return;
+    };
+    let Some(sqlite) = parts::sqlite(&folder.join("shop.db")) else {
         return;
     };
     assert!(

@@ -160,8 +160,10 @@ async fn every_node_gets_the_copy_from_a_peer() {
 async fn a_new_cluster_has_the_built_in_catalogue_once() {
     let mut node = Node::start().await;
     let page = node.api.get("/api/v1/catalog-entries").await.ok();
-    let (name, category) = (&page["items"][0]["name"], &page["items"][0]["recipe"]["category"]);
-    let (name, category) = (name.as_str().unwrap(), category.as_str().unwrap());
+    let name = &page["items"][0]["name"];
+    let category = &page["items"][0]["recipe"]["category"];
+    let name = name.as_str().unwrap();
+    let category = category.as_str().unwrap();
     assert!(
         found(&node, &category.replace(' ', "+"))
             .await

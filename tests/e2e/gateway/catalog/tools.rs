@@ -42,7 +42,9 @@ struct Company {
 
 impl Company {
     async fn start(options: NodeOptions) -> Option<Self> {
-        let (programs, address, home) = (parts::sandbox()?, free_address(), tempfile::tempdir().unwrap());
+        let programs = parts::sandbox()?;
+        let address = free_address();
+        let home = tempfile::tempdir().unwrap();
         let line = ["python3", REGISTRY, &address.port().to_string()].map(str::to_owned);
         let registry = ServerProcess::start(&line.to_vec(), &[]).await;
         // Version managers on the usual PATH need the real home folder.

@@ -16,7 +16,8 @@ const SCRIPT_WITHIN: Duration = Duration::from_secs(240);
 
 /// One copy of each server by name, with its files in this new folder: `command`, `args` and `env`.
 async fn servers_in(folder: &Path) -> Option<Map<String, Value>> {
-    let (files, repository) = (folder.join("files"), folder.join("repository"));
+    let files = folder.join("files");
+    let repository = folder.join("repository");
     std::fs::create_dir_all(&files).unwrap();
     let mut git = Command::new("git");
     git.args(["init", "--quiet"]).arg(&repository);
@@ -58,7 +59,8 @@ async fn real_servers_answer_through_three_nodes_as_they_do_directly() {
     };
     let scratch = tempfile::tempdir().unwrap();
     let folder = scratch.path().canonicalize().unwrap();
-    let (direct, behind) = (folder.join("direct"), folder.join("cluster"));
+    let direct = folder.join("direct");
+    let behind = folder.join("cluster");
     let (Some(copies), Some(servers)) = (servers_in(&direct).await, servers_in(&behind).await) else {
         return;
     };

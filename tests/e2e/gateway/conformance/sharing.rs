@@ -47,7 +47,8 @@ async fn key_of_user(node: &Node, name: &str) -> String {
 async fn a_shared_process_asks_its_callers_at_every_node_or_names_the_option() {
     let Some(desk) = parts::desk(None) else { return };
     let cluster = Cluster::start(3).await;
-    let (first, key) = (&cluster.nodes[0], &cluster.nodes[0].key);
+    let first = &cluster.nodes[0];
+    let key = &cluster.nodes[0].key;
     first.add_server("desk", &desk).await;
     let state = async || {
         let result = first.call_tool("desk", "state", json!({})).await;
@@ -107,7 +108,8 @@ async fn a_shared_process_asks_its_callers_at_every_node_or_names_the_option() {
 async fn a_process_in_the_newer_era_asks_all_clients_at_every_node() {
     let Some(desk) = parts::desk(None) else { return };
     let cluster = Cluster::start(3).await;
-    let (first, key) = (&cluster.nodes[0], &cluster.nodes[0].key);
+    let first = &cluster.nodes[0];
+    let key = &cluster.nodes[0].key;
     first
         .add_server_with("desk", &["--generation", "modern"], &desk)
         .await;
@@ -183,7 +185,8 @@ async fn two_users_share_no_session_at_a_new_server_unless_an_administrator_choo
     node.cli(&["server", "add", "desk", "--require-online", "--url", &url])
         .await
         .ok();
-    let (ada, bob) = (key_of_user(&node, "ada").await, key_of_user(&node, "bob").await);
+    let ada = key_of_user(&node, "ada").await;
+    let bob = key_of_user(&node, "bob").await;
     let session = async |key: &str| {
         said(
             &connect(Person::default(), &node, key, Era::Legacy).await,

@@ -129,7 +129,8 @@ async fn provoke(node: &Node, api: &Api, case: &Case) {
     let code = case.cause.map(|code| code.to_string());
     let says = case.says.or(code.as_deref()).expect("a text or a code");
     let times = if case.cause.is_some() { TIMES } else { TOOL_ERRORS };
-    let (mut sent, mut ended) = (0_u64, 0);
+    let mut sent = 0_u64;
+    let mut ended = 0;
     eventually(&format!("{says} for {}", case.client), WITHIN, async || {
         let answer = Answer::of((case.request)(api)).await;
         sent += 1;
@@ -190,7 +191,8 @@ async fn give_up(node: &Node, upstream: &HttpUpstream) {
 
 /// A node with the server `shop`, and the key `bot`.
 async fn shop() -> (Node, HttpUpstream, Api) {
-    let (node, upstream) = (NodeOptions::default().start().await, HttpUpstream::start().await);
+    let node = NodeOptions::default().start().await;
+    let upstream = HttpUpstream::start().await;
     let server = json!({ "name": "shop", "url": upstream.url });
     node.api.post("/api/v1/servers", &server).await.ok();
     node.wait_online("shop").await;
@@ -244,11 +246,9 @@ async fn every_ending_is_counted_once_and_raises_a_warning_if_it_lasts() {
     let options = NodeOptions::default()
         .environment("TROUPE_MCP_BODY_BYTES_MAX", &cases::BODY_BYTES_MAX.to_string())
         .environment("TROUPE_UPSTREAM_LONG_CALLS_PER_CALLER_MAX", "1");
-    let (node, good, bad) = (
-        options.start().await,
-        HttpUpstream::start().await,
-        lasting_address(),
-    );
+    let node = options.start().await;
+    let good = HttpUpstream::start().await;
+    let bad = lasting_address();
     let _bad = Command::new(cases::MISBEHAVING)
         .arg(bad.port().to_string())
         .kill_on_drop(true)
@@ -258,7 +258,8 @@ async fn every_ending_is_counted_once_and_raises_a_warning_if_it_lasts() {
         TcpStream::connect(bad).await.ok()
     })
     .await;
-    let (cases, mut apis) = (cases::all(), BTreeMap::new());
+    let cases = cases::all();
+    let mut apis = BTreeMap::new();
     for case in &cases {
         apis.insert(case.client, with_new_key(&node, case.client).await);
     }
@@ -272,10 +273,8 @@ async fn every_ending_is_counted_once_and_raises_a_warning_if_it_lasts() {
         () = reject_all(&node) => {}
     }
 
-    let (history, overview) = (
-        history(&node, "").await,
-        node.api.get("/api/v1/overview").await.ok(),
-    );
+    let history = history(&node, "").await;
+    let overview = node.api.get("/api/v1/overview").await.ok();
     for made_up in ["nowhere", "made_up"] {
         assert!(!history.to_string().contains(made_up), "{history:#}");
     }

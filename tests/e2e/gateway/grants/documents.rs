@@ -60,7 +60,8 @@ impl Site {
             )
             .unwrap();
         let acceptor = TlsAcceptor::from(Arc::new(config));
-        let (document, keys) = (site.document(auth_method), site.keys());
+        let document = site.document(auth_method);
+        let keys = site.keys();
         let connections = Arc::clone(&site.connections);
         tokio::spawn(async move {
             while let Ok((stream, _)) = listener.accept().await {
@@ -88,7 +89,8 @@ impl Site {
     fn keys(&self) -> Value {
         // An uncompressed point: one byte for the form, then both coordinates.
         let (x, y) = self.signing_key.public_key_raw()[1..].split_at(32);
-        let (x, y) = (URL_SAFE_NO_PAD.encode(x), URL_SAFE_NO_PAD.encode(y));
+        let x = URL_SAFE_NO_PAD.encode(x);
+        let y = URL_SAFE_NO_PAD.encode(y);
         json!({ "keys": [{ "kty": "EC", "crv": "P-256", "alg": "ES256", "use": "sig", "kid": "first", "x": x, "y": y }] })
     }
 

@@ -113,7 +113,8 @@ impl Client {
     async fn with_id(node: &Node, id: &str) -> Self {
         let api = node.api.with_key(None);
         let metadata = api.get("/.well-known/oauth-authorization-server").await.ok();
-        let (id, issuer) = (id.to_owned(), text(&metadata["issuer"]).to_owned());
+        let id = id.to_owned();
+        let issuer = text(&metadata["issuer"]).to_owned();
         Self { api, id, issuer }
     }
 

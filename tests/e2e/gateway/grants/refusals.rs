@@ -26,7 +26,8 @@ async fn a_code_works_once_and_only_for_the_request_that_asked_for_it() {
     client.assert_ended(&tokens).await;
 
     let other = Client::register(&node, REDIRECT_URI).await;
-    let (wrong_verifier, other_resource) = (VERIFIER.to_lowercase(), node.url("/mcp"));
+    let wrong_verifier = VERIFIER.to_lowercase();
+    let other_resource = node.url("/mcp");
     for (name, value, error) in [
         ("code_verifier", wrong_verifier.as_str(), "invalid_grant"),
         ("code_verifier", "", "invalid_request"),

@@ -44,7 +44,8 @@ async fn clients_allowed_applies_to_new_and_existing_grants() {
 
 #[tokio::test]
 async fn with_an_identity_provider_only_the_provider_is_advertised() {
-    let (provider, address) = (free_address(), free_address());
+    let provider = free_address();
+    let address = free_address();
     let Some(line) = parts::authorization(provider.port()) else {
         return;
     };

@@ -52,7 +52,8 @@ async fn two_nodes_renew_a_token_at_once_and_a_revocation_ends_all_tokens() {
 #[tokio::test]
 async fn a_deactivation_by_scim_ends_a_grant_and_its_stream_at_another_node() {
     let (cluster, _upstream) = shop_on_two_nodes().await;
-    let (first, second) = (&cluster.nodes[0], &cluster.nodes[1]);
+    let first = &cluster.nodes[0];
+    let second = &cluster.nodes[1];
     let user = json!({
         "schemas": ["urn:ietf:params:scim:schemas:core:2.0:User"],
         "userName": "ada",

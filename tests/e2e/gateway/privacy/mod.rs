@@ -156,7 +156,8 @@ async fn over_mcp(node: &Node, key: &str) -> String {
         for path in ["/mcp", "/mcp/servers/mail", "/mcp/virtual/desk"] {
             let client = mcp::connect(&node.url(path), Some(key), era).await;
             let tools = client.list_all_tools().await.unwrap();
-            let (resources, prompts) = (client.list_all_resources().await, client.list_all_prompts().await);
+            let resources = client.list_all_resources().await;
+            let prompts = client.list_all_prompts().await;
             seen += &format!("{:?} {tools:?} {resources:?} {prompts:?}", client.peer_info());
         }
     }
@@ -218,7 +219,8 @@ async fn no_role_reads_the_data_of_another_person() {
     key_of(&cluster, "lead", "user").await;
     first.api.post("/api/v1/access/rules", &ask).await.ok();
 
-    let (mut listeners, mut own_listeners) = (Vec::new(), Vec::new());
+    let mut listeners = Vec::new();
+    let mut own_listeners = Vec::new();
     for node in &cluster.nodes {
         for (role, key) in &others {
             listeners.push((*role, Listener::start(node, key, cluster.nodes.len()).await));
@@ -243,7 +245,8 @@ async fn no_role_reads_the_data_of_another_person() {
         ada.post(READ, &json!({ "uri": RESOURCE })).await.ok();
     }
     // One call waits for an approval, and one for the server.
-    let (waiting, reading) = (ada.clone(), ada.clone());
+    let waiting = ada.clone();
+    let reading = ada.clone();
     let resource = json!({ "uri": format!("mail://{MARK}/slow") });
     let running = [
         tokio::spawn(async move { call(&waiting, "forward").await }),

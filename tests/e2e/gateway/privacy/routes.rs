@@ -96,7 +96,9 @@ pub async fn read_all(node: &Node, key: &str, things: &Things, who: &str, leaks:
                 "approval" => Some(ARGUMENT),
                 _ => None,
             };
-            if let Some(shown) = for_administrators.filter(|_| who.starts_with("admin")) {
+            if let Some(shown) = for_administrators
+                && who.starts_with("admin")
+            {
                 assert!(answer.text.contains(shown), "{answer:?}");
                 answer.text = answer.text.replace(shown, "");
             }

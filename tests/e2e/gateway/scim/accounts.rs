@@ -15,7 +15,8 @@ const WITHIN: Duration = Duration::from_secs(60);
 
 /// An authorization server with this environment, and a node that does not know it yet.
 async fn company(environment: &[(&str, &str)]) -> Option<Company> {
-    let (authorization, address) = (free_address(), lasting_address());
+    let authorization = free_address();
+    let address = lasting_address();
     let mut line = parts::authorization(authorization.port())?;
     line.push(format!("http://{address}/api/v1/login/account/callback"));
     let options = NodeOptions::default()

@@ -53,7 +53,8 @@ async fn join_at_once(providers: &[Provider], group: &str, person: String) {
 
 #[tokio::test]
 async fn a_deactivation_ends_keys_sessions_and_streams_at_all_nodes() {
-    let (mut cluster, upstream) = (Cluster::start(3).await, HttpUpstream::start().await);
+    let mut cluster = Cluster::start(3).await;
+    let upstream = HttpUpstream::start().await;
     let nodes = &cluster.nodes;
     nodes[0].cli(&["access", "default", "closed", "--yes"]).await.ok();
     nodes[0]

@@ -26,10 +26,8 @@ async fn a_dry_run_shows_fields_and_access_and_only_changed_servers_restart() {
     assert_eq!(export(&node).await.trim(), NEW_CLUSTER);
     assert_has(&apply(&node, &company(), &[]).await.ok(), &["5 added"]);
     node.cli(&["access", "allow", "role:admin", "crm"]).await.ok();
-    let (audit, first) = (
-        node.wait_audited("", "setup.apply").await.to_string(),
-        process(&node).await,
-    );
+    let audit = node.wait_audited("", "setup.apply").await.to_string();
+    let first = process(&node).await;
     assert_has(
         &audit,
         &[

@@ -50,7 +50,8 @@ async fn assert_no_account_is_listed(node: &Node) {
 
 #[tokio::test]
 async fn an_account_stays_with_its_origin() {
-    let (tracker, node) = (IssueTracker::start().await, Node::start().await);
+    let tracker = IssueTracker::start().await;
+    let node = Node::start().await;
     add_tracker(&node, &tracker.url).await;
     let ada = add_ada(&node, &tracker).await;
 
@@ -88,7 +89,8 @@ async fn an_account_stays_with_its_origin() {
 
 #[tokio::test]
 async fn a_removal_leaves_no_account_in_use() {
-    let (tracker, node) = (IssueTracker::start().await, Node::start().await);
+    let tracker = IssueTracker::start().await;
+    let node = Node::start().await;
     add_tracker(&node, &tracker.url).await;
     add_ada(&node, &tracker).await;
     node.cli(&["user", "remove", "ada"]).await.ok();

@@ -16,7 +16,8 @@ async fn key_of_ada(node: &Node) -> Api {
 
 #[tokio::test]
 async fn a_pruned_user_returns_on_request_and_without_keys() {
-    let (tracker, node) = (IssueTracker::start().await, Node::start().await);
+    let tracker = IssueTracker::start().await;
+    let node = Node::start().await;
     let without = format!(
         "[servers.tracker]\nurl = '{}'\nheaders = {{ Authorization = 'Bearer ${{secret:mine/token}}' }}\n",
         tracker.url
@@ -56,7 +57,8 @@ async fn objects_move_to_another_source() {
     apply(&node, "[users.ada]\n[users.bob]", &["--source", "old"])
         .await
         .ok();
-    let (ada, changed) = (key_of_ada(&node).await, "[users.ada]\nkind = 'program'\n");
+    let ada = key_of_ada(&node).await;
+    let changed = "[users.ada]\nkind = 'program'\n";
     assert_has(
         &apply(&node, changed, &[]).await.failed(),
         &["sources = [\"old\"]"],
@@ -79,7 +81,8 @@ async fn renames_change_no_rights_and_a_revert_undoes_them() {
     let text = company() + "[limits.few]\nuser = 'ada'\ncalls = 5\nper = 'day'\n";
     apply(&node, &text, &[]).await.ok();
     node.cli(&["access", "deny", "user:ada", "troupe"]).await.ok();
-    let (ada, before) = (key_of_ada(&node).await, export(&node).await);
+    let ada = key_of_ada(&node).await;
+    let before = export(&node).await;
     let renamed = text
         .replace("[users.ada]", "[users.eve]")
         .replace("'ada'", "'eve'")

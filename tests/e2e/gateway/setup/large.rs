@@ -10,7 +10,8 @@ use super::{PATIENCE, apply, assert_has, export, last_entry};
 
 /// A tenth of the rules are for single users.
 fn large(servers: usize, users: usize, rules: usize) -> String {
-    let (mut text, groups) = (String::new(), users / 100);
+    let mut text = String::new();
+    let groups = users / 100;
     for number in 0..servers {
         writeln!(text, "[servers.s{number}]\nurl = 'http://127.0.0.1:1/{number}'").unwrap();
     }
@@ -40,7 +41,8 @@ fn large(servers: usize, users: usize, rules: usize) -> String {
 
 #[tokio::test]
 async fn a_kill_during_apply_leaves_all_changes_or_none() {
-    let (mut node, text) = (Node::start().await, large(3, 1_500, 100));
+    let mut node = Node::start().await;
+    let text = large(3, 1_500, 100);
     // The write takes about eight entries.
     for entries in [1, 3, 6] {
         let first = last_entry(&node).await.as_u64().unwrap();
@@ -75,7 +77,8 @@ async fn a_large_setup_reaches_every_node() {
 #[tokio::test]
 #[ignore = "a benchmark: make bench-setup"]
 async fn the_time_of_a_large_setup() {
-    let (node, text) = (Node::start().await, large(500, 5_000, 2_000));
+    let node = Node::start().await;
+    let text = large(500, 5_000, 2_000);
     let timed = async |text: &str, options: &[&str]| -> Duration {
         let started = Instant::now();
         apply(&node, text, options).await.ok();

@@ -17,7 +17,8 @@ async fn may_use_crm(node: &Node, caller: &str) -> bool {
 async fn the_rules_of_an_owner_stop_neither_new_keys_nor_removals() {
     let node = Node::start().await;
     apply(&node, &(company() + TEAMS), &[]).await.ok();
-    let (olga, ada) = (api_of(&node, "olga").await, api_of(&node, "ada").await);
+    let olga = api_of(&node, "olga").await;
+    let ada = api_of(&node, "ada").await;
     let by_key = json!({ "effect": "deny", "callers": ["everyone"], "servers": ["crm"], "condition": "caller.key == 'old'" });
     olga.post(RULES, &by_key).await.ok();
     ada.post("/api/v1/keys", &json!({ "name": "new", "role": "user" }))
@@ -48,7 +49,8 @@ async fn the_rules_of_an_owner_stop_neither_new_keys_nor_removals() {
 async fn auditors_review_all_access_and_owners_see_virtual_servers() {
     let node = Node::start().await;
     apply(&node, &(company() + TEAMS), &[]).await.ok();
-    let (olga, ian) = (api_of(&node, "olga").await, api_of(&node, "ian").await);
+    let olga = api_of(&node, "olga").await;
+    let ian = api_of(&node, "ian").await;
     let desk =
         json!({ "items": [{ "server": "crm", "name": "work", "fixed": { "token": "confidential" } }] });
     node.api.put("/api/v1/virtual/desk", &desk).await.ok();

@@ -46,7 +46,8 @@ async fn owners_manage_their_server_and_nothing_else() {
     let node = Node::start().await;
     apply(&node, &(company() + TEAMS), &[]).await.ok();
     let key = key_of(&node, "olga", json!({})).await;
-    let (no_data, url) = (node.scratch(), node.url(""));
+    let no_data = node.scratch();
+    let url = node.url("");
     let run = async |line: &str| {
         let words = Vec::from_iter(line.split(' ').chain(["--node", &url]));
         cli::run_with_key(&no_data, Some(&key), &words).await
@@ -137,21 +138,17 @@ async fn owners_manage_their_server_and_nothing_else() {
 async fn owners_approve_calls_to_their_server() {
     let node = Node::start().await;
     apply(&node, &(company() + TEAMS), &[]).await.ok();
-    let (ada, olga, ian) = (
-        api_of(&node, "ada").await,
-        api_of(&node, "olga").await,
-        api_of(&node, "ian").await,
-    );
+    let ada = api_of(&node, "ada").await;
+    let olga = api_of(&node, "olga").await;
+    let ian = api_of(&node, "ian").await;
     let rule = json!({ "effect": "ask", "callers": ["everyone"], "servers": ["crm"] });
     olga.post("/api/v1/access/rules", &rule).await.ok();
     let arguments = json!({ "arguments": {} });
     let approve = async {
         let pending = async || olga.get("/api/v1/approvals").await.ok()["items"].get(0).cloned();
         let approval = eventually("the approval", PATIENCE, pending).await;
-        let (path, yes) = (
-            format!("/api/v1/approvals/{}", approval["id"].as_str().unwrap()),
-            json!({ "approved": true }),
-        );
+        let path = format!("/api/v1/approvals/{}", approval["id"].as_str().unwrap());
+        let yes = json!({ "approved": true });
         assert!(matches!(ian.post(&path, &yes).await.status, 403 | 404));
         olga.post(&path, &yes).await.ok();
     };
@@ -165,7 +162,8 @@ async fn owners_approve_calls_to_their_server() {
 #[tokio::test]
 async fn auditors_read_the_records_of_all_nodes_and_change_nothing() {
     let cluster = Cluster::start(2).await;
-    let (first, second) = (&cluster.nodes[0], &cluster.nodes[1]);
+    let first = &cluster.nodes[0];
+    let second = &cluster.nodes[1];
     apply(first, &(company() + TEAMS), &[]).await.ok();
     second
         .api

@@ -109,7 +109,9 @@ fn generated(rng: &mut Rng) -> String {
         "info": { "title": texts[rng.usize(..texts.len())], "version": "1" },
         "paths": { "/a": { "get": { "operationId": "a", "responses": { "200": { "description": "A" } } } } },
     });
-    let (servers, groups, users) = (rng.usize(1..5), rng.usize(1..4), rng.usize(1..6));
+    let servers = rng.usize(1..5);
+    let groups = rng.usize(1..4);
+    let users = rng.usize(1..6);
     let mut file = format!(
         "access = {{ closed = {} }}\nassistant.instructions = {}\n",
         rng.bool(),
@@ -140,11 +142,9 @@ fn generated(rng: &mut Rng) -> String {
         )
     });
     add("rules", rng.usize(..6), rng, &|rng| {
-        let (effect, user, group) = (
-            ["allow", "deny", "ask"][rng.usize(..3)],
-            rng.usize(..users),
-            rng.usize(..groups),
-        );
+        let effect = ["allow", "deny", "ask"][rng.usize(..3)];
+        let user = rng.usize(..users);
+        let group = rng.usize(..groups);
         let end = if rng.bool() {
             "expires_at = 2030-01-31"
         } else {
@@ -179,7 +179,8 @@ fn generated(rng: &mut Rng) -> String {
 
 #[tokio::test]
 async fn generated_setups_survive() {
-    let (from, to) = (Node::start().await, Node::start().await);
+    let from = Node::start().await;
+    let to = Node::start().await;
     for seed in 0..12 {
         // Each setup replaces the one before it, so changes and removals are tested, too.
         apply(&from, &generated(&mut Rng::with_seed(seed)), &["--prune"])
@@ -199,7 +200,8 @@ async fn generated_setups_survive() {
 
 #[tokio::test]
 async fn chosen_sharing_and_passed_headers_survive() {
-    let (from, to) = (Node::start().await, Node::start().await);
+    let from = Node::start().await;
+    let to = Node::start().await;
     let url = from.url("/mcp/servers/troupe");
     let add = async |name: &str, options: &[&str]| {
         let line = ["server", "add", name, "--disabled", "--url", &url];

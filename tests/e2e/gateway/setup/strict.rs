@@ -62,7 +62,8 @@ async fn a_planner_reviews_what_an_administrator_applies() {
 
     let key = json!({ "name": "ci", "role": "user", "user": "ci" });
     let key = node.api.post("/api/v1/keys", &key).await.ok();
-    let (folder, url) = (node.scratch(), node.url(""));
+    let folder = node.scratch();
+    let url = node.url("");
     let file = folder.join("company.toml");
     let plan = async |text: &str, options: &[&str]| {
         std::fs::write(&file, text).unwrap();

@@ -86,7 +86,8 @@ pub fn missing_line<'e>(expected: &'e str, printed: &str) -> Option<&'e str> {
 
 fn is_like(expected: &str, printed: &str) -> bool {
     let plain = |line: &str| line.split_whitespace().collect::<Vec<_>>().join(" ");
-    let (expected, printed) = (plain(expected), plain(printed));
+    let expected = plain(expected);
+    let printed = plain(printed);
     let Some((start, others)) = expected.split_once('…') else {
         return expected == printed;
     };

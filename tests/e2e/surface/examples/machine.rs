@@ -270,8 +270,10 @@ impl Machine {
 fn install_programs(folder: &Path, bytecode: Option<&Path>) -> Option<String> {
     let variables = bytecode.map(|folder| format!("export PYTHONPYCACHEPREFIX='{}'", folder.display()));
     let variables = variables.unwrap_or_default();
-    let (time, inspector) = (parts::time()?.join(" "), parts::inspector()?);
-    let (node, programs) = (&inspector[0], Path::new(&inspector[1]).parent()?.display());
+    let time = parts::time()?.join(" ");
+    let inspector = parts::inspector()?;
+    let node = &inspector[0];
+    let programs = Path::new(&inspector[1]).parent()?.display();
     let uvx = format!("{variables}\n[ \"$1\" = mcp-server-time ] && shift && exec {time} \"$@\"");
     let npx = format!(
         "[ \"$1\" = -y ] && shift\nname=${{1#@modelcontextprotocol/}}; shift\nexec {node} {programs}/mcp-$name \"$@\""

@@ -166,7 +166,7 @@ impl AccessHandle {
         let policy = self.policy.load();
         let key = policy.caller(principal).key();
         let is_restricted = key.is_some_and(|key| !key.scope.is_everything());
-        let user = principal.user.filter(|_| !is_restricted);
+        let user = if !is_restricted { principal.user } else { None };
         let user = user.and_then(|id| Some(policy.user(id)?.name.as_str()));
         keys.retain(|key| {
             principal.key_id == Some(key.id) || (user.is_some() && key.user.as_deref() == user)

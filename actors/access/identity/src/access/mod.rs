@@ -215,9 +215,10 @@ impl Access {
         by: &Principal,
         token: &Token,
     ) -> Result<KeyRecord, AccessError> {
-        let mut new = match by.may(Role::Admin) {
-            true => new.clone(),
-            false => self.state.own_key(new, kind, by, &self.policy.load())?,
+        let mut new = if by.may(Role::Admin) {
+            new.clone()
+        } else {
+            self.state.own_key(new, kind, by, &self.policy.load())?
         };
         if new.for_caller && new.user.is_none() {
             let user = by.user.and_then(|id| self.state.directory().user(id));

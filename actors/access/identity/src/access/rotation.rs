@@ -129,7 +129,8 @@ mod tests {
             state.take_session(session);
             token.into_secret()
         };
-        let (during, after) = (open(9), open(10));
+        let during = open(9);
+        let after = open(10);
 
         let view = state.view(&AccessView::default());
         let [old, new] = [old, new].map(Token::into_secret);

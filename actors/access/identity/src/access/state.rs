@@ -181,7 +181,11 @@ impl AccessState {
     fn is_lasting_admin(&self, key: &KeyRecord) -> bool {
         let user = key.user.or(key.sponsor).and_then(|id| self.directory.user(id));
         let has_accounts = user.is_some_and(|user| self.directory.standing(user).is_some());
-        let principal = self.principal_of_key(key).filter(|_| !has_accounts);
+        let principal = if !has_accounts {
+            self.principal_of_key(key)
+        } else {
+            None
+        };
         key.expires_at.is_none() && principal.is_some_and(|principal| principal.role == Role::Admin)
     }
 

@@ -261,9 +261,10 @@ impl AccessTrees {
                 self.write(std::mem::take(&mut batch)).await?;
             }
         }
-        match batch.is_empty() {
-            true => Ok(()),
-            false => self.write(batch).await,
+        if batch.is_empty() {
+            Ok(())
+        } else {
+            self.write(batch).await
         }
     }
 

@@ -424,7 +424,8 @@ async fn of_two_nodes_at_once_one_uses_the_code_and_one_admin_key_stays() {
         let worked = [outcomes.0.is_ok(), outcomes.1.is_ok()];
         assert_eq!(worked.iter().filter(|worked| **worked).count(), 1);
     }
-    let (first, second) = (two.firsts[0].info.id, two.firsts[1].info.id);
+    let first = two.firsts[0].info.id;
+    let second = two.firsts[1].info.id;
     let outcomes = tokio::join!(two.access(0).revoke(first), two.access(1).revoke(second));
     let ((Ok(_), Err(error)) | (Err(error), Ok(_))) = outcomes else {
         panic!("one and only one may go: {outcomes:?}")

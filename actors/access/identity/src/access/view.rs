@@ -266,14 +266,18 @@ impl KeyEntry {
 
     /// The principal, unless the key has expired or its owner is deactivated. Counts as a use.
     fn use_at(&self, now: Timestamp) -> Option<Arc<Principal>> {
-        let principal = self.principal.clone().filter(|_| !self.record.has_expired(now))?;
+        let principal = self.principal.clone()?;
+        if self.record.has_expired(now) {
+            return None;
+        }
         self.last_used_ms.fetch_max(now.unix_ms(), Ordering::Relaxed);
         Some(principal)
     }
 
     /// Whether the key is still as this entry shows it.
     fn shows(&self, new: &ShownKey<'_>) -> bool {
-        let (shown, record) = (&self.record, new.record);
+        let shown = &self.record;
+        let record = new.record;
         (shown.id, &shown.name, shown.role, shown.tools)
             == (record.id, &record.name, record.role, record.tools)
             && (shown.hash, &shown.old_secret) == (record.hash, &record.old_secret)

@@ -116,9 +116,10 @@ impl IssuerSettings {
     }
 
     pub(super) fn check_issuer(&self, named: &str) -> Result<(), TokenError> {
-        match self.is_named(named) {
-            true => Ok(()),
-            false => Err(wrong_issuer(named, &[&self.issuer])),
+        if self.is_named(named) {
+            Ok(())
+        } else {
+            Err(wrong_issuer(named, &[&self.issuer]))
         }
     }
 

@@ -56,7 +56,8 @@ pub(super) async fn account(api: &Url, token: &str) -> Result<Claims, TokenError
         .collect();
     let teams = list(api, "user/teams", token).await?;
     groups.extend(teams.iter().filter_map(|team| {
-        let (organisation, name) = (text(team, "/organization/login")?, text(team, "/slug")?);
+        let organisation = text(team, "/organization/login")?;
+        let name = text(team, "/slug")?;
         Some(format!("{organisation}/{name}"))
     }));
     claims.insert("groups".to_owned(), json!(groups));

@@ -86,8 +86,8 @@ impl Issuers {
         // The ID depends on how the server spells its name, which the settings may not.
         let keys = issuer.0.keys.current().await.map_err(|error| error.to_string())?;
         let id = UserId::of_account(&super::claims::account_id(&keys.issuer, &account.subject));
-        id.filter(|_| !account.subject.is_empty())
-            .ok_or_else(|| "the account's subject is empty; enter the value of its claim `sub`".to_owned())
+        let id = if account.subject.is_empty() { None } else { id };
+        id.ok_or_else(|| "the account's subject is empty; enter the value of its claim `sub`".to_owned())
     }
 
     /// The account that a token proves, for a request to this path.
@@ -177,7 +177,8 @@ impl Issuers {
     #[boxed_future]
     pub async fn complete_sign_in(&self, kept: &str, back: ComingBack) -> Result<Principal, TokenError> {
         let mut parts = kept.split('.');
-        let (state, verifier) = (parts.next().unwrap_or_default(), parts.next().unwrap_or_default());
+        let state = parts.next().unwrap_or_default();
+        let verifier = parts.next().unwrap_or_default();
         let index = parts.next().map_or(Some(0), |index| index.parse::<usize>().ok());
         let issuer = index.and_then(|index| self.0.get(index));
         let other = || {

@@ -223,7 +223,8 @@ pub fn actor(system: &System, path: ActorPath, settings: IssuerSettings) -> (Iss
     let mailbox = Mailbox::new(system, path, MAILBOX_MESSAGES_MAX);
     let (publisher, known) = watch::channel(FetchedKeys::default());
     let publisher = Arc::new(publisher);
-    let (name, provider) = (settings.issuer.clone(), settings.provider.clone());
+    let name = settings.issuer.clone();
+    let provider = settings.provider.clone();
     let keys = KeysHandle {
         mailbox: mailbox.clone(),
         known,

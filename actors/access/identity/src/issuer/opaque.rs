@@ -100,7 +100,10 @@ impl Issuer {
     ) -> Result<Claims, TokenError> {
         let settings = self.settings();
         let is_needed = settings.provider.has_user_info() && !settings.has_all(&claims);
-        let Some(endpoint) = keys.userinfo_endpoint.as_ref().filter(|_| is_needed) else {
+        if !is_needed {
+            return Ok(claims);
+        }
+        let Some(endpoint) = keys.userinfo_endpoint.as_ref() else {
             return Ok(claims);
         };
         let request = question::client_for(endpoint)?.get(endpoint.clone());

@@ -94,7 +94,8 @@ impl Issuer {
         index: usize,
         chooses_account: bool,
     ) -> Result<SignIn, TokenError> {
-        let (own, provider) = (self.client()?, &self.settings().provider);
+        let own = self.client()?;
+        let provider = &self.settings().provider;
         let keys = self.0.keys.current().await?;
         let client = OpenIdClient::new(ClientId::new(own.id.clone()))
             .set_auth_uri(AuthUrl::from_url(endpoint(&keys.authorization_endpoint)?))
@@ -246,9 +247,10 @@ impl Issuer {
         verifier: &str,
     ) -> Result<Tokens, TokenError> {
         let endpoint = endpoint(&keys.token_endpoint)?;
-        let (first, second) = match keys.takes_basic {
-            true => (AuthType::BasicAuth, AuthType::RequestBody),
-            false => (AuthType::RequestBody, AuthType::BasicAuth),
+        let (first, second) = if keys.takes_basic {
+            (AuthType::BasicAuth, AuthType::RequestBody)
+        } else {
+            (AuthType::RequestBody, AuthType::BasicAuth)
         };
         let code = AuthorizationCode::new(code);
         let mut tokens = self.request_tokens(own, &endpoint, &code, verifier, first).await;

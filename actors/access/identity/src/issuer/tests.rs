@@ -63,10 +63,8 @@ impl Server {
         let issuer = format!("http://{}", listener.local_addr().unwrap());
         let keys: Vec<Jwk> = signers.iter().map(|signer| signer.public()).collect();
         let keys = Arc::new(Mutex::new(keys));
-        let (metadata, held) = (
-            json!({ "issuer": issuer, "jwks_uri": format!("{issuer}/keys") }),
-            Arc::clone(&keys),
-        );
+        let metadata = json!({ "issuer": issuer, "jwks_uri": format!("{issuer}/keys") });
+        let held = Arc::clone(&keys);
         let router = Router::new()
             .route(
                 "/.well-known/openid-configuration",
@@ -179,7 +177,8 @@ async fn a_token_proves_an_account_and_its_role() {
 
 #[tokio::test]
 async fn foreign_and_expired_tokens_are_refused() {
-    let (signer, stranger) = (Signer::new("one"), Signer::new("one"));
+    let signer = Signer::new("one");
+    let stranger = Signer::new("one");
     let server = Server::start(&[&signer]).await;
     let issuer = known_to(server.settings()).await;
     let now_s = clock::now().unix_ms() / 1_000;
@@ -272,10 +271,12 @@ async fn a_token_for_a_cluster_below_a_path_is_not_for_the_whole_host() {
 
 #[tokio::test]
 async fn signing_keys_change_and_outlast_an_outage_of_the_server() {
-    let (old, new) = (Signer::new("old"), Signer::new("new"));
+    let old = Signer::new("old");
+    let new = Signer::new("new");
     let server = Server::start(&[&old]).await;
     let issuer = known_to(server.settings()).await;
-    let (with_old, with_new) = (old.sign(&server.claims()), new.sign(&server.claims()));
+    let with_old = old.sign(&server.claims());
+    let with_new = new.sign(&server.claims());
     let is_good = async |token: &str| issuer.authenticate(token, "/mcp").await.is_ok();
     assert!(is_good(&with_old).await);
     *server.keys.lock() = vec![new.public()];
@@ -355,10 +356,13 @@ async fn refusals_name_both_issuers_and_both_audiences() {
 
 #[tokio::test]
 async fn each_token_goes_to_the_authorization_server_that_issued_it() {
-    let (one, two) = (Signer::new("one"), Signer::new("two"));
-    let (first, second) = (Server::start(&[&one]).await, Server::start(&[&two]).await);
+    let one = Signer::new("one");
+    let two = Signer::new("two");
+    let first = Server::start(&[&one]).await;
+    let second = Server::start(&[&two]).await;
     let system = System::new(SystemConfig::default());
-    let (mut issuers, mut specs) = (Vec::new(), Vec::new());
+    let mut issuers = Vec::new();
+    let mut specs = Vec::new();
     for (path, server, prefix) in [("node/a", &first, ""), ("node/b", &second, "b:")] {
         let mut settings = server.settings();
         settings.group_prefix = prefix.to_owned();
@@ -378,7 +382,8 @@ async fn each_token_goes_to_the_authorization_server_that_issued_it() {
         other.identity(),
         "the same name at another server"
     );
-    let (ada, other) = (ada.account.unwrap(), other.account.unwrap());
+    let ada = ada.account.unwrap();
+    let other = other.account.unwrap();
     assert_eq!(
         (&*ada.groups, &*other.groups),
         (&["sales".to_owned()][..], &["b:sales".to_owned()][..])

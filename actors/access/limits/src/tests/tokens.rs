@@ -8,13 +8,15 @@ use super::*;
 
 impl Bed {
     fn counts(&self, number: usize, model: &str) -> ModelCounts {
-        let (policy, principal) = (Policy::default(), Principal::anonymous());
+        let policy = Policy::default();
+        let principal = Principal::anonymous();
         let limits = &self.nodes[number].0;
         limits.model_counts(&policy.caller(&principal), model, model == "free")
     }
 
     async fn admit(&self, number: usize, model: &str) -> Result<(), Problem> {
-        let (counts, deadline) = (self.counts(number, model), Deadline::within(HANGS_AFTER));
+        let counts = self.counts(number, model);
+        let deadline = Deadline::within(HANGS_AFTER);
         self.nodes[number].0.admit_request(counts, deadline).await
     }
 

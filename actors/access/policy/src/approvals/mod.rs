@@ -111,7 +111,8 @@ impl ApprovalsHandle {
     /// # Errors
     /// When the store cannot read them.
     pub fn list(&self, viewer: Approver<'_>) -> Result<Vec<CallApproval>, ApprovalError> {
-        let (policy, now) = (self.context.policy.load(), clock::now());
+        let policy = self.context.policy.load();
+        let now = clock::now();
         let mut visible = Vec::new();
         for record in self.context.records.scan_prefix("") {
             let (_, record) = record?;
@@ -239,18 +240,20 @@ fn seen_by(policy: &Policy, viewer: Approver<'_>, record: &ApprovalRecord) -> Op
             .is_none_or(|key| record.confined_key == Some(key));
     let is_visible = is_approver || is_own || principal.may(Role::Admin);
     is_visible.then(|| CallApproval {
-        can_decide: match record.is_pending() {
-            true => !record.open_to(policy, Voter::Request(viewer)).is_empty(),
-            false => is_approver,
+        can_decide: if record.is_pending() {
+            !record.open_to(policy, Voter::Request(viewer)).is_empty()
+        } else {
+            is_approver
         },
         ..record.shown(policy)
     })
 }
 
 fn action(decision: &CallApprovalDecision) -> &'static str {
-    match decision.approved {
-        true => "approval.approve",
-        false => "approval.reject",
+    if decision.approved {
+        "approval.approve"
+    } else {
+        "approval.reject"
     }
 }
 

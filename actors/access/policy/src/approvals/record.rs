@@ -219,15 +219,16 @@ impl ApprovalRecord {
             return;
         }
         let is_satisfied = self.rules.iter().all(|rule| self.vote_for(*rule).is_some());
-        match self.votes.last().filter(|_| is_satisfied) {
-            Some(last) => {
+        match self.votes.last() {
+            Some(last) if is_satisfied => {
                 self.approval.state = CallApprovalState::Approved;
                 self.approval.expires_at = last.at.plus(APPROVED_FOR);
                 self.approval.decided_by = self.shown(policy).approved_by();
             }
-            None => {
+            _ => {
                 self.approval.state = CallApprovalState::Pending;
-                (self.approval.decided_by, self.approval.reason) = (None, None);
+                self.approval.decided_by = None;
+                self.approval.reason = None;
             }
         }
     }
@@ -283,9 +284,10 @@ impl ApprovalRecord {
 
     /// The definition that decides who approves this call.
     fn definition_of<'a>(&self, rule: &'a AccessRule) -> Cow<'a, NewAccessRule> {
-        match self.is_personal {
-            true => Cow::Owned(for_personal_account(rule)),
-            false => Cow::Borrowed(&rule.definition),
+        if self.is_personal {
+            Cow::Owned(for_personal_account(rule))
+        } else {
+            Cow::Borrowed(&rule.definition)
         }
     }
 
@@ -375,9 +377,10 @@ impl ApprovalRecord {
     fn why_not(&self, policy: &Policy, approver: Option<&Principal>) -> ApprovalError {
         let is_theirs =
             |rule: &AccessRule| approver.is_none_or(|approver| self.is_approver(policy, approver, rule.id));
-        match self.open_rules(policy).any(is_theirs) {
-            true => ApprovalError::NotInPerson,
-            false => ApprovalError::OthersNeeded(self.shown(policy).waits_for().unwrap_or_default()),
+        if self.open_rules(policy).any(is_theirs) {
+            ApprovalError::NotInPerson
+        } else {
+            ApprovalError::OthersNeeded(self.shown(policy).waits_for().unwrap_or_default())
         }
     }
 }

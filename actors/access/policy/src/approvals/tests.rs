@@ -231,7 +231,8 @@ fn a_chat_waits_longer_than_a_client_and_leaves_time_for_the_call() {
 #[tokio::test]
 async fn a_call_waits_for_approval_until_its_approval_is_used() {
     let bed = Bed::new().await;
-    let (params, others) = (deletion(1), deletion(2));
+    let params = deletion(1);
+    let others = deletion(2);
     let call = bed.call(&CallSource::Chat, &params);
     assert!(!bed.gate.waits_for_approval(&call), "nobody was asked");
     let id = bed.ask(&call).await.approval().id;
@@ -318,7 +319,9 @@ async fn an_approval_of_release_0_2_counts_for_its_rule() {
     let bed = Bed::new().await;
     let rules = [rule(1, &["key:lead"]), rule(2, &["key:cfo"])];
     bed.set_rules(&rules);
-    let (params, id, identity) = (deletion(1), ApprovalId::from_ulid(Ulid(1)), bed.ada.identity());
+    let params = deletion(1);
+    let id = ApprovalId::from_ulid(Ulid(1));
+    let identity = bed.ada.identity();
     let call = bed.call(&CallSource::Mcp, &params);
     let expires_at = Timestamp::from_unix_ms(clock::now().unix_ms() + 600_000);
     let stored = json!({ "identity": identity, "approval": {
@@ -326,7 +329,8 @@ async fn an_approval_of_release_0_2_counts_for_its_rule() {
         "arguments": { "id": 1 }, "rule": rules[0].id, "asked_at": clock::now(), "expires_at": expires_at, "decided_by": "lead",
     } });
     let key = AskedCall::new(&identity, &call).unwrap().key(rules[0].id);
-    let (mut batch, stored) = (RecordBatch::default(), serde_json::from_value(stored).unwrap());
+    let mut batch = RecordBatch::default();
+    let stored = serde_json::from_value(stored).unwrap();
     bed.approvals
         .context
         .records
@@ -345,9 +349,11 @@ async fn only_a_form_or_a_session_beyond_the_callers_reach_is_in_person() {
     let mut in_person = rule(1, &["caller", "everyone"]);
     in_person.definition.in_person = true;
     bed.set_rules(&[in_person]);
-    let (params, policy) = (deletion(1), bed.approvals.policy().load_full());
+    let params = deletion(1);
+    let policy = bed.approvals.policy().load_full();
     let invited = Principal::of_user("lin", Role::User, UserId::from_ulid(Ulid(9)));
-    let (ada, lead) = (principal("ada"), principal("lead"));
+    let ada = principal("ada");
+    let lead = principal("lead");
     let session = |principal| {
         Voter::Request(Approver {
             principal,

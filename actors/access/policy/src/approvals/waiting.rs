@@ -34,9 +34,10 @@ const EXPIRY_MARGIN: Duration = Duration::from_secs(1);
 /// How long a call waits for a decision. In a chat, only the time limit of the turn bounds the wait.
 pub(super) fn wait_max(source: &CallSource, remaining: Duration) -> Duration {
     let share = remaining.mul_f64(WAIT_SHARE);
-    match source.is_chat() {
-        true => share,
-        false => share.min(CLIENT_WAIT_MAX),
+    if source.is_chat() {
+        share
+    } else {
+        share.min(CLIENT_WAIT_MAX)
     }
 }
 
@@ -90,7 +91,10 @@ impl Question {
     pub fn rejecter(&self) -> Option<Box<Decider>> {
         let approval = self.approval();
         let is_rejected = approval.state == CallApprovalState::Rejected;
-        let by = approval.decided_by.filter(|_| is_rejected)?;
+        if !is_rejected {
+            return None;
+        }
+        let by = approval.decided_by?;
         let mut decider = Decider::boxed(
             DeciderKind::Approver,
             &by,
@@ -109,7 +113,8 @@ impl Question {
             let reason = format!("{by} rejected the call{}", reason.unwrap_or_default());
             return (Code::ApprovalRejected, reason);
         }
-        let Some(approvers) = approval.waits_for().filter(|_| !self.is_used) else {
+        let awaited = if !self.is_used { approval.waits_for() } else { None };
+        let Some(approvers) = awaited else {
             let reason = "another call has used the approval; repeat the call to request a new approval";
             return (Code::ApprovalNeeded, reason.to_owned());
         };
@@ -120,9 +125,10 @@ impl Question {
             .map(|read| format!(", because it follows {read}"))
             .unwrap_or_default();
         let given = approval.approved_by().map(|by| format!("; {by} approved"));
-        let command = match approval.open_requirements().all(|required| required.in_person) {
-            true => String::new(),
-            false => format!(", or with `troupe approval approve {id}`"),
+        let command = if approval.open_requirements().all(|required| required.in_person) {
+            String::new()
+        } else {
+            format!(", or with `troupe approval approve {id}`")
         };
         let reason = format!(
             "the call requires approval {id}{after}, and waits for {approvers}{given}. An approver can approve the call \
@@ -146,7 +152,8 @@ impl ApprovalsHandle {
         context: &CallContext<'_>,
     ) -> Result<Option<Question>, ApprovalError> {
         let call = AskedCall::new(&needed.identity, context)?;
-        let (records, policy) = (&self.context.records, self.context.policy.load_full());
+        let records = &self.context.records;
+        let policy = self.context.policy.load_full();
         if needed.rules.iter().any(|rule| policy.rule(*rule).is_none()) {
             return Ok(None);
         }
@@ -217,13 +224,14 @@ impl ApprovalsHandle {
         let lost: Vec<String> = record.access_rules(policy).filter_map(lost).collect();
         let call = in_words(&record.shown(policy));
         let event = NewAuditEvent::new(caller, "approval.ask", record.approval.id);
-        self.context.audit.record(event.detail(match lost.is_empty() {
-            true => call,
-            false => format!(
+        self.context.audit.record(event.detail(if lost.is_empty() {
+            call
+        } else {
+            format!(
                 "{call}; administrators decide, because the approvers of the access rule ({}) cannot approve \
                  the call",
                 lost.join(", ")
-            ),
+            )
         }));
     }
 
@@ -235,9 +243,12 @@ impl ApprovalsHandle {
         now: Timestamp,
         removed_max: usize,
     ) -> Result<RecordBatch, ApprovalError> {
-        let (mut all, mut of_one, mut removed) = (0, 0, 0);
+        let mut all = 0;
+        let mut of_one = 0;
+        let mut removed = 0;
         let mut batch = RecordBatch::default();
-        let (records, policy) = (&self.context.records, self.context.policy.load());
+        let records = &self.context.records;
+        let policy = self.context.policy.load();
         for record in records.scan_versioned("") {
             let (other, record) = record?;
             if other == key {
@@ -335,9 +346,10 @@ impl ApprovalsHandle {
         question: &mut Question,
         caller: &Principal,
     ) -> Result<(), ApprovalError> {
-        match question.is_open_to(Voter::Chat) {
-            true => self.answer(question, true, Voter::Chat, caller).await,
-            false => Ok(()),
+        if question.is_open_to(Voter::Chat) {
+            self.answer(question, true, Voter::Chat, caller).await
+        } else {
+            Ok(())
         }
     }
 
@@ -352,7 +364,8 @@ impl ApprovalsHandle {
             approved,
             reason: None,
         };
-        let (id, by) = (question.known.value.approval.id, self.name_of(caller));
+        let id = question.known.value.approval.id;
+        let by = self.name_of(caller);
         match self
             .write_decision(&question.key, id, &decision, voter, &by)
             .await
@@ -418,7 +431,8 @@ impl ApprovalsHandle {
             return Ok(None);
         }
         let mut batch = RecordBatch::default();
-        let (records, key) = (&self.context.records, &question.key);
+        let records = &self.context.records;
+        let key = &question.key;
         records.guard_into(&mut batch, key, Some(question.known.version));
         records.remove_into(&mut batch, key);
         match self.write(batch).await {

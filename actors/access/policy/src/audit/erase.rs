@@ -113,7 +113,8 @@ impl AuditHandle {
     /// When the store fails.
     pub async fn erase_here(&self, erasure: &Erasure) -> Result<(), AuditError> {
         self.flush(Deadline::within(WRITE_WITHIN)).await?;
-        let (tree, erasure) = (self.tree.clone(), erasure.clone());
+        let tree = self.tree.clone();
+        let erasure = erasure.clone();
         let changed = try_blocking(move || {
             let mut changed: Vec<AuditEvent> = Vec::new();
             for record in tree.scan_prefix("") {
@@ -131,7 +132,9 @@ impl AuditHandle {
 
 impl Chain {
     fn erasing(&self, erasure: &Erasure) -> Result<(Vec<RecordBatch>, usize), StoreError> {
-        let (mut batches, mut batch, mut entries) = (Vec::new(), RecordBatch::default(), 0);
+        let mut batches = Vec::new();
+        let mut batch = RecordBatch::default();
+        let mut entries = 0;
         for stored in self.records.scan_versioned("") {
             let (key, mut stored) = stored?;
             let changed = erase_record(&mut stored.value, erasure);
@@ -269,7 +272,8 @@ mod tests {
         forged.entries[1].subject.push('!');
         assert_ne!(forged.digest(), digest, "the other entry is still protected");
         // A forged mark keeps the digest, but cannot be hidden.
-        let (mut marked, entry) = (record.clone(), forged.entries[1].clone());
+        let mut marked = record.clone();
+        let entry = forged.entries[1].clone();
         marked.replace_texts(1, entry);
         assert_eq!((marked.digest(), marked.erased_entries()), (digest.clone(), 2));
         assert!(marked.into_events().all(|event| event.detail.is_some()));
@@ -279,9 +283,10 @@ mod tests {
         assert_eq!(record.erased_entries(), 2);
         let mut shortened = record.clone();
         let hidden = shortened.entries.pop().unwrap();
-        let (Some(Proof::Erased(first)), Some(Proof::Erased(second))) =
-            (&mut shortened.entries[0].proof, hidden.proof)
-        else {
+        let Some(Proof::Erased(first)) = &mut shortened.entries[0].proof else {
+            panic!("both entries are erased");
+        };
+        let Some(Proof::Erased(second)) = hidden.proof else {
             panic!("both entries are erased");
         };
         first.push_str(&hex::encode(json_of(&(&hidden.action, Some(ben)))));

@@ -219,9 +219,10 @@ impl AuditHandle {
     /// Records an event with the current time and trace. Never waits and never fails: an event without room is counted
     /// ([`lost`](Self::lost)), and its loss is logged.
     pub fn record(&self, event: NewAuditEvent) {
-        let message = match self.joins_chain(&event) {
-            true => AuditMessage::Append,
-            false => AuditMessage::Record,
+        let message = if self.joins_chain(&event) {
+            AuditMessage::Append
+        } else {
+            AuditMessage::Record
         };
         let event = self.completed(event);
         if let Err(error) = self.mailbox.tell(message(Box::new(event))) {
@@ -292,7 +293,8 @@ impl AuditHandle {
     /// # Errors
     /// When the limit is out of range, or the store fails.
     pub async fn list(&self, query: AuditQuery) -> Result<AuditPage, AuditError> {
-        let (tree, total) = (self.tree.clone(), self.counters.kept.load(Ordering::Relaxed));
+        let tree = self.tree.clone();
+        let total = self.counters.kept.load(Ordering::Relaxed);
         let keys = query.principal.as_deref().map(|user| self.keys_of(user));
         let keys = keys.unwrap_or_default();
         let person = query.person.as_deref().and_then(|name| self.id_of(name));

@@ -101,7 +101,8 @@ impl ChainRecord {
     }
 
     fn digest_of_texts(&self, index: usize) -> Vec<u8> {
-        let (common, entry) = (&self.common, &self.entries[index]);
+        let common = &self.common;
+        let entry = &self.entries[index];
         if let Some(Proof::Erased(digest)) = &entry.proof {
             return bytes_of(digest);
         }

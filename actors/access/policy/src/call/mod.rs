@@ -125,7 +125,10 @@ impl<'a> CallContext<'a> {
     /// # Errors
     /// Why, in words.
     pub fn check_unambiguous(&self) -> Result<(), String> {
-        let (method::TOOLS_CALL | method::PROMPTS_GET, Some(params)) = (self.method, self.params()) else {
+        if !matches!(self.method, method::TOOLS_CALL | method::PROMPTS_GET) {
+            return Ok(());
+        };
+        let Some(params) = self.params() else {
             return Ok(());
         };
         members::check_unique(params, ["name", "arguments"]).map_err(|unclear| unclear.to_string())

@@ -27,8 +27,10 @@ pub(super) fn erased_line(line: &str, erasure: &Erasure) -> Option<String> {
     if has_called {
         record.principal = erasure.pseudonym();
         record.user = Some(erasure.pseudonym());
-        (record.arguments, record.arguments_hash) = (None, None);
-        (record.error, record.decided_by) = (None, None);
+        record.arguments = None;
+        record.arguments_hash = None;
+        record.error = None;
+        record.decided_by = None;
         if record.method == method::RESOURCES_READ {
             record.name = None;
         }
@@ -41,7 +43,8 @@ pub(super) fn erased_line(line: &str, erasure: &Erasure) -> Option<String> {
 
 /// The same for several lines.
 pub(super) fn erased_lines(lines: &[u8], erasure: &Erasure) -> Option<Vec<u8>> {
-    let (mut erased, mut is_changed) = (Vec::with_capacity(lines.len()), false);
+    let mut erased = Vec::with_capacity(lines.len());
+    let mut is_changed = false;
     for line in String::from_utf8_lossy(lines).lines() {
         let replaced = erased_line(line, erasure);
         is_changed |= replaced.is_some();

@@ -41,7 +41,9 @@ impl RecordsContext {
             limit: Some(LIMIT_MAX),
             ..CallRecordQuery::default()
         };
-        let (mut newest, mut copied, mut gathered) = (None, 0, Vec::new());
+        let mut newest = None;
+        let mut copied = 0;
+        let mut gathered = Vec::new();
         loop {
             let of_others = join_all(others.iter().map(|node| self.page_of(*node, &query)));
             let (theirs, here, of_others) =
@@ -77,7 +79,10 @@ impl RecordsContext {
     async fn write_history(&self, folder: NodeId, records: Vec<CallRecord>) -> Result<(), CallRecordError> {
         let segments = Arc::clone(&self.segments);
         let written = blocking(move || -> io::Result<()> {
-            let (Some(newest), Some(oldest)) = (records.first(), records.last()) else {
+            let Some(newest) = records.first() else {
+                return Ok(());
+            };
+            let Some(oldest) = records.last() else {
                 return Ok(());
             };
             let mut lines = Vec::new();
@@ -116,7 +121,7 @@ fn missing(
     let mut missing = leaving.items;
     missing
         .retain(|record| is_compared(record) && copies.get(&record.id).is_none_or(|count| *count < COPIES));
-    (missing, oldest.filter(|_| has_more))
+    (missing, if has_more { oldest } else { None })
 }
 
 #[cfg(test)]

@@ -59,12 +59,13 @@ pub(super) fn write_line(lines: &mut Vec<u8>, id: CallRecordId, node: NodeId, ca
     let (outcome, code) = call.outcome.in_record();
     let kept = call.params.as_deref();
     let hash = kept.and_then(|kept| kept.strip_prefix(HASH));
-    let arguments = kept.filter(|_| hash.is_none());
+    let arguments = if hash.is_none() { kept } else { None };
     // The address of a resource may have a password or a signature.
-    let masked = call
-        .name
-        .as_deref()
-        .filter(|_| call.method == method::RESOURCES_READ);
+    let masked = if call.method == method::RESOURCES_READ {
+        call.name.as_deref()
+    } else {
+        None
+    };
     let masked = masked.and_then(secrets::masked);
     let via = call.source.to_compact_string();
     let line = Line {

@@ -177,7 +177,8 @@ impl CallRecordsHandle {
     /// # Errors
     /// When the disk fails.
     pub async fn sweep(&self) -> Result<(), CallRecordError> {
-        let (segments, now_ms) = (Arc::clone(&self.context.segments), clock::unix_ms());
+        let segments = Arc::clone(&self.context.segments);
+        let now_ms = clock::unix_ms();
         let pruned = blocking(move || segments.lock().prune(now_ms)).await;
         Ok(pruned.map_err(std::io::Error::other)??)
     }
@@ -296,7 +297,8 @@ impl Actor for CallRecords {
     async fn started(&mut self, ctx: &Context<Self>) -> Result<(), ActorError> {
         // Calls may be waiting since before a restart of the actor.
         self.write_soon(ctx);
-        let (mut epochs, mailbox) = (self.context.cluster.epochs(), ctx.mailbox().clone());
+        let mut epochs = self.context.cluster.epochs();
+        let mailbox = ctx.mailbox().clone();
         ctx.spawn("follow members", async move {
             while epochs.changed().await.is_ok() {
                 let _ = mailbox.tell(CallRecordsMessage::Waiting); // a full mailbox has such messages

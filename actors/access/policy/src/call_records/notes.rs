@@ -269,14 +269,16 @@ impl Notes {
         let mut takeovers = BTreeSet::new();
         for sheet in self.sheets.values() {
             takeovers.extend(sheet.takeovers.iter().copied());
-            for note in sheet.notes.values().filter(|_| is_over(sheet.head.run)) {
-                if let Ok(record) = serde_json::from_str(note.record.get()) {
-                    found.push(Found {
-                        run: sheet.head.run,
-                        record,
-                        is_long: note.is_long,
-                        is_unknown: !note.has_ended,
-                    });
+            if is_over(sheet.head.run) {
+                for note in sheet.notes.values() {
+                    if let Ok(record) = serde_json::from_str(note.record.get()) {
+                        found.push(Found {
+                            run: sheet.head.run,
+                            record,
+                            is_long: note.is_long,
+                            is_unknown: !note.has_ended,
+                        });
+                    }
                 }
             }
         }
@@ -284,10 +286,11 @@ impl Notes {
         // long call.
         found.sort_by_key(|found| (found.record.at, found.record.id));
         found.retain(|found| {
-            let trace = found
-                .record
-                .correlation_id
-                .filter(|_| found.is_unknown && !found.is_long);
+            let trace = if found.is_unknown && !found.is_long {
+                found.record.correlation_id
+            } else {
+                None
+            };
             !trace.is_some_and(|trace| takeovers.remove(&(found.run.node, trace)))
         });
         found

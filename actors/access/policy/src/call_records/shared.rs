@@ -77,9 +77,10 @@ struct Batch {
 impl Batch {
     /// How many records are lost if no other node has a copy.
     fn lost(&self) -> u64 {
-        match self.is_written {
-            true => 0,
-            false => self.lines.lines().count() as u64,
+        if self.is_written {
+            0
+        } else {
+            self.lines.lines().count() as u64
         }
     }
 }
@@ -187,7 +188,8 @@ impl RecordsContext {
             return;
         }
         let node = self.cluster.node_id();
-        let (mut lines, mut first) = (Vec::new(), None);
+        let mut lines = Vec::new();
+        let mut first = None;
         let count = calls.len();
         for (number, (id, position)) in ids.into_iter().enumerate() {
             write_line(&mut lines, id, node, &calls[position]);
@@ -373,7 +375,8 @@ impl RecordsContext {
     ) -> Result<CallRecordPage, CallRecordError> {
         self.write().await;
         let limit = super::limit_of(query)?;
-        let (segments, query) = (Arc::clone(&self.segments), query.clone());
+        let segments = Arc::clone(&self.segments);
+        let query = query.clone();
         let found = blocking(move || {
             let by_node = segments.lock().newest_first();
             let pages = by_node.values().map(|files| search::find(files, &query, limit));

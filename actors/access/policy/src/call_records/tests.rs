@@ -231,7 +231,8 @@ async fn a_leaving_node_hands_over_the_records_that_only_it_has() {
     assert_eq!(staying.copy_history_of(leaving, &nodes).await.unwrap(), 700);
     assert_eq!(staying.copy_history_of(leaving, &nodes).await.unwrap(), 0);
     bed.net.kill(0);
-    let (mut seen, mut wanted) = (Vec::new(), query(|query| query.limit = Some(500)));
+    let mut seen = Vec::new();
+    let mut wanted = query(|query| query.limit = Some(500));
     loop {
         let page = staying.find(&wanted).await.unwrap();
         seen.extend(page.items);
@@ -301,7 +302,8 @@ async fn pages_follow_each_other_without_gap_or_repetition() {
             bed.copied().await;
         }
     }
-    let (mut seen, mut wanted) = (Vec::new(), query(|query| query.limit = Some(70)));
+    let mut seen = Vec::new();
+    let mut wanted = query(|query| query.limit = Some(70));
     loop {
         let page = bed.nodes[0].0.find(&wanted).await.unwrap();
         seen.extend(page.items);

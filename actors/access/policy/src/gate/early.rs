@@ -177,7 +177,8 @@ impl CallGate {
             && !matches!(context.source, CallSource::Virtual(_))
             && let Err(denial) = self.judge(&policy, &caller, context, name)
         {
-            (call.rule, call.decided_by) = (denial.rule, denial.decider);
+            call.rule = denial.rule;
+            call.decided_by = denial.decider;
         }
         recorder.record_counted(call);
     }

@@ -23,7 +23,10 @@ pub(super) fn needed(
 ) -> Option<ApprovalNeeded> {
     // A task was approved with the call that began it.
     let is_asked = decision.reason == Reason::Asks && context.task_tool.is_none();
-    let rule = decision.rule.filter(|_| is_asked)?;
+    if !is_asked {
+        return None;
+    }
+    let rule = decision.rule?;
     let action = Action::Tool {
         name: tool.unwrap_or(context.method),
         annotations: context.annotations,

@@ -83,10 +83,8 @@ impl Interruptions {
             noted.trace == call.correlation_id
                 && noted.server.as_ref().is_none_or(|server| *server == call.server)
         });
-        let (noted, now) = (
-            position.map(|position| running.swap_remove(position)),
-            Instant::now(),
-        );
+        let noted = position.map(|position| running.swap_remove(position));
+        let now = Instant::now();
         running.retain(|noted| now - noted.at < RUNNING_FOR_MAX);
         self.is_any_running.store(!running.is_empty(), Relaxed);
         let node = noted.as_ref().map(|noted| noted.node);

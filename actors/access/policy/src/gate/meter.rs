@@ -130,7 +130,11 @@ impl CallMeter {
         let (outcome, _) = call.outcome.in_record();
         self.count_cause(early::for_caller(call.outcome));
         // Addresses of resources may hold secrets and are not bounded.
-        let tool = call.name.as_deref().filter(|_| call.method == method::TOOLS_CALL);
+        let tool = if call.method == method::TOOLS_CALL {
+            call.name.as_deref()
+        } else {
+            None
+        };
         let tools_left = match outcome {
             CallRecordOutcome::Answered => &self.tools_left,
             _ => &self.unanswered_tools_left,

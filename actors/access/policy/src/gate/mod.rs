@@ -204,7 +204,7 @@ impl CallGate {
     /// Whether the decision about a request needs the tool's annotations.
     pub fn needs_annotations(&self, context: &CallContext<'_>) -> bool {
         let is_about_tool = context.method == method::TOOLS_CALL || context.task_tool.is_some();
-        let policy = self.policy.get().filter(|_| is_about_tool);
+        let policy = if is_about_tool { self.policy.get() } else { None };
         policy.is_some_and(|policy| {
             let policy = policy.load();
             policy.needs_annotations(context.principal, context.server.as_str())
@@ -295,7 +295,11 @@ impl CallGate {
         let policy = loaded.as_ref().map_or(&*OPEN, |policy| &***policy);
         let caller = policy.caller(context.principal);
         let name = context.name();
-        let tool = name.as_deref().filter(|_| context.method == method::TOOLS_CALL);
+        let tool = if context.method == method::TOOLS_CALL {
+            name.as_deref()
+        } else {
+            None
+        };
         let record = |rule| self.open_record(context, &caller, name.as_deref(), rule);
         let refuse = |rule, decider, refused: CallRefused| {
             if let Some(mut record) = record(rule) {
@@ -316,7 +320,11 @@ impl CallGate {
                 None => refuse(rule, None, CallRefused::Denied(NOT_APPROVABLE.to_owned())),
             };
         }
-        let limits = self.limits.get().filter(|_| context.counted_as().is_some());
+        let limits = if context.counted_as().is_some() {
+            self.limits.get()
+        } else {
+            None
+        };
         let admitted = limits.map(|limits| limits.admit(&caller, context.server, tool, context.source));
         let limit = match admitted {
             Some(Err(limited)) => {
@@ -346,7 +354,11 @@ impl CallGate {
         }
         let policy = policy.load();
         let name = context.name();
-        let tool = name.as_deref().filter(|_| context.method == method::TOOLS_CALL);
+        let tool = if context.method == method::TOOLS_CALL {
+            name.as_deref()
+        } else {
+            None
+        };
         self.judge(&policy, &policy.caller(context.principal), context, tool)
             .map(drop)
     }

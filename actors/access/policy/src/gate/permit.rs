@@ -213,7 +213,9 @@ impl OpenRecord {
     pub fn since(mut self, began: Instant) -> Self {
         let earlier = self.began.saturating_duration_since(began);
         let earlier_ms = i64::try_from(earlier.as_millis()).unwrap_or(i64::MAX);
-        if let Some(call) = self.call.as_mut().filter(|_| earlier_ms > 0) {
+        if earlier_ms > 0
+            && let Some(call) = self.call.as_mut()
+        {
             let began_ms = call.began_at.unix_ms().saturating_sub(earlier_ms);
             call.began_at = Timestamp::from_unix_ms(began_ms);
         }
@@ -354,7 +356,9 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn a_call_counts_from_the_request_of_its_caller() {
-        let (recorder, arrived, at) = (Arc::new(LastCall::default()), Instant::now(), 1_000_000);
+        let recorder = Arc::new(LastCall::default());
+        let arrived = Instant::now();
+        let at = 1_000_000;
         let waited = Duration::from_secs(14);
         tokio::time::advance(waited).await;
         let record = OpenRecord::begin(Arc::default(), Some(recorder.clone()), call(at));

@@ -17,7 +17,11 @@ impl CallGate {
         let policy = self.policy.get().map(PolicyHandle::load_full).unwrap_or_default();
         let caller = policy.caller(context.principal);
         let name = context.name();
-        let tool = name.as_deref().filter(|_| context.is_tool_call());
+        let tool = if context.is_tool_call() {
+            name.as_deref()
+        } else {
+            None
+        };
         let refuse = |rule, decider, refused: CallRefused| {
             if let Some(record) = self.open_refused(context, rule, refused.code(), decider) {
                 record.refuse(&refused);
@@ -27,7 +31,11 @@ impl CallGate {
         let decision = self
             .judge(&policy, &caller, context, tool)
             .map_err(|denial| refuse(denial.rule, denial.decider, CallRefused::Denied(denial.reason)))?;
-        let limits = self.limits.get().filter(|_| context.counted_as().is_some());
+        let limits = if context.counted_as().is_some() {
+            self.limits.get()
+        } else {
+            None
+        };
         let Some(limits) = limits else {
             return Ok(());
         };

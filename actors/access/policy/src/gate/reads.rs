@@ -51,8 +51,10 @@ impl CallGate {
 
     fn depends_on_marks(&self, request: &CallContext<'_>) -> bool {
         let name = request.name();
-        let (Some(policy), Ok(mut action)) = (self.policy.get(), request.action(name.as_deref(), false))
-        else {
+        let Some(policy) = self.policy.get() else {
+            return false;
+        };
+        let Ok(mut action) = request.action(name.as_deref(), false) else {
             return false;
         };
         // A task was judged with the call that began it.

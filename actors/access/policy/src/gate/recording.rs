@@ -83,7 +83,11 @@ impl CallGate {
             server: context.server.clone(),
             method,
             name: name.map(recorded_name),
-            params: context.params().filter(|_| !has_lost_user).and_then(keep_params),
+            params: if !has_lost_user {
+                context.params().and_then(keep_params)
+            } else {
+                None
+            },
             rule,
             decided_by: None,
             approved_by: context.approved.map(|approved| approved.by.clone()),

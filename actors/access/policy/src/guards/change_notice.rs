@@ -33,11 +33,13 @@ impl ChangeNotice {
     /// `None` if the arguments are equal. `changes` says what each guard did.
     pub(super) fn of(before: Option<&RawValue>, after: &RawValue, changes: &[String]) -> Option<Self> {
         let members = |raw: &RawValue| serde_json::from_str::<Map<String, Value>>(raw.get()).ok();
-        let (before, after) = (before.map_or(Some(Map::new()), members), members(after));
+        let before = before.map_or(Some(Map::new()), members);
+        let after = members(after);
         if before.is_some() && before == after {
             return None;
         }
-        let (before, after) = (before.unwrap_or_default(), after.unwrap_or_default());
+        let before = before.unwrap_or_default();
+        let after = after.unwrap_or_default();
         let added = after.keys().filter(|name| !before.contains_key(*name));
         let differing = before.keys().filter(|name| before.get(*name) != after.get(*name));
         let arguments: Vec<String> = differing.chain(added).cloned().collect();
@@ -148,10 +150,8 @@ mod tests {
 
     #[test]
     fn every_kind_of_reply_tells_of_the_change() {
-        let (before, after) = (
-            raw(json!({ "to": "a", "n": 1 })),
-            raw(json!({ "n": 1, "to": "b" })),
-        );
+        let before = raw(json!({ "to": "a", "n": 1 }));
+        let after = raw(json!({ "n": 1, "to": "b" }));
         assert!(ChangeNotice::of(Some(&before), &before, &[]).is_none());
         let notice = ChangeNotice::of(Some(&before), &after, &["why".to_owned()]).unwrap();
         let text = "Troupe changed the argument `to` before the server received the call (why).";

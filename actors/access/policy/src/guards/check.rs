@@ -100,12 +100,12 @@ impl GuardsHandle {
         if !part.has_arguments() {
             let view = self.context.view.load_full();
             let mut checked = Checked::default();
-            if let Some(params) = request.params().filter(|_| {
-                matches!(
+            if let Some(params) = request.params()
+                && matches!(
                     request.method,
                     method::RESOURCES_READ | method::COMPLETION_COMPLETE
                 )
-            }) {
+            {
                 for text in edit::find(params, ["uri", "argument", "context"])
                     .into_iter()
                     .flatten()
@@ -205,14 +205,12 @@ impl GuardsHandle {
         }
         let mut is_changed = false;
         for guard in part.guards(&view) {
-            let Some(webhook) = guard
-                .definition
-                .webhook
-                .as_ref()
-                .filter(|_| part.is_for_webhooks(guard))
-            else {
+            let Some(webhook) = guard.definition.webhook.as_ref() else {
                 continue;
             };
+            if !part.is_for_webhooks(guard) {
+                continue;
+            }
             let seen = checked.changed.as_deref().or(text);
             if let Some(changed) = self
                 .ask(part, guard, webhook, seen, &mut checked.notes, deadline)
@@ -257,7 +255,7 @@ impl GuardsHandle {
                 name: name.as_deref().or(request.task_tool),
                 caller: &request.principal.name,
                 arguments: if is_result { request.arguments() } else { text },
-                result: text.filter(|_| is_result),
+                result: if is_result { text } else { None },
             },
         };
         let verdict = webhook::ask(webhook, &self.context.vault, &event, deadline).await;
@@ -361,9 +359,12 @@ impl GuardsHandle {
 
     /// Stores a large result. Returns the link that the client gets instead.
     async fn keep(&self, part: &Part<'_>, era: Era, result: &RawValue) -> Option<Box<RawValue>> {
-        let (Tool::Named(tool), true) = (part.tool, part.request.is_tool_call()) else {
+        let Tool::Named(tool) = part.tool else {
             return None;
         };
+        if !part.request.is_tool_call() {
+            return None;
+        }
         let view = self.context.view.load_full();
         let limits = part
             .guards(&view)
@@ -419,12 +420,13 @@ impl Part<'_> {
 
 /// The reason for a refusal if the webhook of a guard does not respond. The cause may name internal hosts, so only administrators see it.
 fn unavailable(guard: &str, cause: &str, is_admin: bool) -> String {
-    match is_admin {
-        true => format!(
+    if is_admin {
+        format!(
             "the webhook of guard {guard:?} failed ({cause}). Correct the cause, or change the guard with \
              `troupe guard set {guard}`"
-        ),
-        false => format!("the webhook of guard {guard:?} failed; ask an administrator for the cause"),
+        )
+    } else {
+        format!("the webhook of guard {guard:?} failed; ask an administrator for the cause")
     }
 }
 
@@ -509,7 +511,9 @@ async fn look_through(text: &str, guard: &Guard, part: &Part<'_>) -> Option<Foun
     if text.len() > CHECKED_BYTES_MAX {
         return None;
     }
-    let (wanted, uri_key, place) = (guard.definition.find.clone(), part.uri_key, part.place);
+    let wanted = guard.definition.find.clone();
+    let uri_key = part.uri_key;
+    let place = part.place;
     let look = move |text: &str| {
         let masker = Masker {
             wanted: &wanted,

@@ -137,7 +137,8 @@ pub(super) enum Tool<'a> {
 impl<'a> Tool<'a> {
     /// The tool of a request with this [name](CallContext::name).
     pub fn of(request: &CallContext<'a>, name: Option<&'a str>) -> Self {
-        match name.filter(|_| request.is_tool_call()).or(request.task_tool) {
+        let tool = if request.is_tool_call() { name } else { None };
+        match tool.or(request.task_tool) {
             Some(name) => Self::Named(name),
             None if request.method.starts_with("tasks/") => Self::Any,
             None => Self::None,
@@ -153,9 +154,10 @@ pub(super) fn is_about(guard: &Guard, place: GuardPlace, route: Route<'_>, tool:
         places,
         ..
     } = &guard.definition;
-    let is_place = match places.is_empty() {
-        true => place != GuardPlace::Approvals,
-        false => places.contains(&place),
+    let is_place = if places.is_empty() {
+        place != GuardPlace::Approvals
+    } else {
+        places.contains(&place)
     };
     let server = route.server.as_str();
     let is_via = || route.via.is_some_and(|via| fits(servers, via.name.as_str()));

@@ -226,7 +226,8 @@ fn compare(
     holds_new: bool,
 ) -> Compared {
     let of_server = accepted.get(server);
-    let (mut held, mut news) = (HashSet::new(), BTreeMap::new());
+    let mut held = HashSet::new();
+    let mut news = BTreeMap::new();
     for tool in given.iter() {
         let definition = Definition::of_tool(&tool.raw);
         let accepted = of_server.and_then(|tools| tools.get(&tool.name));
@@ -241,12 +242,11 @@ fn compare(
     if holds_new && given.is_empty() && of_server.is_none() {
         news.insert(NO_TOOL.to_owned(), Definition::none());
     }
-    let shown = match held.is_empty() {
-        true => Arc::clone(given),
-        false => {
-            let shown = given.iter().filter(|tool| !held.contains(&tool.name));
-            Arc::new(shown.cloned().collect())
-        }
+    let shown = if held.is_empty() {
+        Arc::clone(given)
+    } else {
+        let shown = given.iter().filter(|tool| !held.contains(&tool.name));
+        Arc::new(shown.cloned().collect())
     };
     Compared {
         given: Arc::clone(given),

@@ -117,7 +117,9 @@ impl GuardsHandle {
         let mut changes = Vec::new();
         for record in self.context.trees.tools.scan_prefix("") {
             let record = record?.1;
-            changes.extend(record.change().filter(|_| view.holds_tools_of(&record.server)));
+            if view.holds_tools_of(&record.server) {
+                changes.extend(record.change());
+            }
         }
         Ok(changes)
     }
@@ -201,9 +203,12 @@ impl GuardsHandle {
             return false;
         };
         let definition = compared.news.get(tool);
-        let Some(definition) = definition.filter(|_| !compared.held.contains(tool)) else {
+        let Some(definition) = definition else {
             return compared.held.contains(tool);
         };
+        if compared.held.contains(tool) {
+            return compared.held.contains(tool);
+        }
         let tools = if compared.holds_new {
             Arc::clone(&compared.news)
         } else {

@@ -117,7 +117,10 @@ impl Screen {
     /// The tool with an output schema that masked results fit; `None` if they fit already.
     fn admitting_masks(&self, tool: &RawValue) -> Option<String> {
         const MEMBER: &str = "outputSchema";
-        let given = edit::member(tool, MEMBER).filter(|_| !self.masked.is_empty())?;
+        let given = edit::member(tool, MEMBER)?;
+        if self.masked.is_empty() {
+            return None;
+        }
         let given: Value = serde_json::from_str(given.get()).ok()?;
         let masker = Masker {
             wanted: &self.masked,
@@ -203,7 +206,8 @@ impl GuardsHandle {
             ListKind::Tools => self.without_held(server, given),
             _ => given,
         };
-        let (view, route) = (self.context.view.load_full(), Route::to(server));
+        let view = self.context.view.load_full();
+        let route = Route::to(server);
         if given.is_empty() || !view.hides_in_results(route) {
             return given;
         }
@@ -235,7 +239,8 @@ impl GuardsHandle {
 
     /// A page of a server's own list as clients see it.
     pub(super) fn masked_page(&self, request: &CallContext<'_>, kind: ListKind, page: RawReply) -> RawReply {
-        let (view, route) = (self.context.view.load_full(), Route::of(request));
+        let view = self.context.view.load_full();
+        let route = Route::of(request);
         let masked = |result: &RawValue| {
             let items = edit::member(result, kind.member())?;
             let items: Vec<&RawValue> = serde_json::from_str(items.get()).ok()?;
@@ -265,7 +270,8 @@ impl GuardsHandle {
 
     /// The parameters of a read of a masked address, with the address that the server lists instead.
     pub fn with_listed_uri(&self, request: &CallContext<'_>, listed: &[Descriptor]) -> Option<Box<RawValue>> {
-        let (uri, key) = (request.name()?, self.uri_key());
+        let uri = request.name()?;
+        let key = self.uri_key();
         let resource = listed
             .iter()
             .find(|resource| uri.contains(&sensitive::uri_tag(&key, &resource.name)))?;

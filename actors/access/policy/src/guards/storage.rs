@@ -68,18 +68,21 @@ impl GuardTrees {
             TreeChange::Everything => true,
             TreeChange::Keys(keys) => keys.iter().any(|changed| changed.tree == tree),
         };
-        let (accepted, changed_tools) = match has_changed(TOOLS_TREE) {
-            true => self.read_tools(before, changed)?,
-            false => (Arc::clone(&before.accepted), Arc::clone(&before.changed)),
+        let (accepted, changed_tools) = if has_changed(TOOLS_TREE) {
+            self.read_tools(before, changed)?
+        } else {
+            (Arc::clone(&before.accepted), Arc::clone(&before.changed))
         };
         Ok(View {
-            guards: match has_changed(GUARDS_TREE) {
-                true => self.guards.scan_prefix("").collect::<Result<_, _>>()?,
-                false => before.guards.clone(),
+            guards: if has_changed(GUARDS_TREE) {
+                self.guards.scan_prefix("").collect::<Result<_, _>>()?
+            } else {
+                before.guards.clone()
             },
-            masked_lists: match has_changed(GUARDS_TREE) {
-                true => Arc::default(),
-                false => Arc::clone(&before.masked_lists),
+            masked_lists: if has_changed(GUARDS_TREE) {
+                Arc::default()
+            } else {
+                Arc::clone(&before.masked_lists)
             },
             accepted,
             changed: changed_tools,
@@ -115,9 +118,10 @@ impl GuardTrees {
             tools.insert(record.tool, digests);
         }
         // Lists are compared again when the accepted definitions are others.
-        let accepted = match accepted == *before.accepted {
-            true => Arc::clone(&before.accepted),
-            false => Arc::new(accepted),
+        let accepted = if accepted == *before.accepted {
+            Arc::clone(&before.accepted)
+        } else {
+            Arc::new(accepted)
         };
         Ok((accepted, Arc::new(changed_tools)))
     }

@@ -84,7 +84,9 @@ impl KeptHandle {
     ) -> Result<Waiter, UpstreamError> {
         let begun = self.context.begin(request, server_registered_at, id).await;
         begun.map_err(|error| {
-            let (server, what, code) = (request.server.clone(), request.subject(), error.code());
+            let server = request.server.clone();
+let what = request.subject();
+let code = error.code();
             let reason = match &error {
                 KeptError::Write(WriteError::OutcomeUnknown) => {
                     "the cluster did not store the call in time; retry later".to_owned()
@@ -207,7 +209,8 @@ impl KeptContext {
     ) -> (String, KeptCall) {
         let policy = self.policy.load();
         let caller = policy.caller(request.principal);
-        let (identity, began_at) = (caller.identity(), clock::now());
+        let identity = caller.identity();
+        let began_at = clock::now();
         let call = KeptCall {
             id,
             server: request.server.clone(),
@@ -334,7 +337,8 @@ impl KeptContext {
     }
 
     fn check_unread(&self, identity: &str) -> Result<(), KeptError> {
-        let (mut results, mut bytes) = (0, 0);
+        let mut results = 0;
+        let mut bytes = 0;
         for record in self.index.scan(&format!("unread/{identity}/")) {
             let record = record?;
             if !record.is_expired(clock::now()) {

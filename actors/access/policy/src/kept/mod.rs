@@ -329,7 +329,8 @@ impl KeptContext {
         file: Option<&outcome::OutcomeFile>,
         transition: impl Fn(&mut KeptCall) -> bool,
     ) -> Result<Option<KeptCall>, WriteError> {
-        let (key, mut is_linearized) = (id.to_string(), false);
+        let key = id.to_string();
+        let mut is_linearized = false;
         loop {
             if let Some(Versioned { mut value, version }) = self.records.get_versioned(&key)?
                 && let Some(call) = &mut value.call

@@ -146,7 +146,8 @@ impl KeptContext {
         let blob = id_of(&file).await;
         let pinned = self.blobs.pin(std::slice::from_ref(&blob));
         self.blobs.put(&blob, file).await?;
-        let (node, copied) = (self.cluster.node_id(), self.have_copied(&blob).await);
+        let node = self.cluster.node_id();
+        let copied = self.have_copied(&blob).await;
         Ok(OutcomeFile {
             blob,
             bytes: content.len() as u64,
@@ -187,7 +188,9 @@ impl KeptContext {
 
     /// The outcome of a call that has no file.
     fn without_result(&self, call: &KeptCall) -> UpstreamError {
-        let (server, tool, state) = (call.server.clone(), call.tool.clone(), call.state());
+        let server = call.server.clone();
+        let tool = call.tool.clone();
+        let state = call.state();
         if state == LongCallState::Unknown {
             let node = self.cluster.name_of(call.runner.unwrap_or(call.entry));
             let reason = format!("node {node} stopped or failed while it ran the call");

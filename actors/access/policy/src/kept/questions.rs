@@ -212,7 +212,10 @@ impl KeptContext {
     }
 
     fn have_same_caller_and_server(&self, one: LongCallId, other: LongCallId) -> bool {
-        let (Some(one), Some(other)) = (self.record_of(one), self.record_of(other)) else {
+        let Some(one) = self.record_of(one) else {
+            return false;
+        };
+        let Some(other) = self.record_of(other) else {
             return false;
         };
         let key_of = |record: &KeptResult| record.call.as_ref().map(|call| call.confined_key);

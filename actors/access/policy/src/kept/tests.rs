@@ -91,7 +91,8 @@ impl Bed {
     ) -> Result<Waiter, UpstreamError> {
         let params =
             RawValue::from_string(format!(r#"{{"name":"export","arguments":{arguments}}}"#)).unwrap();
-        let (caller, server) = (principal(key), ServerName::new("crm").unwrap());
+        let caller = principal(key);
+        let server = ServerName::new("crm").unwrap();
         let request = CallContext::new(
             &CallSource::Mcp,
             &caller,
@@ -116,7 +117,8 @@ impl Bed {
     async fn ended(&self, arguments: &str, bytes: u64) -> LongCallId {
         let run = self.claimed(arguments).await;
         run.end(&done()).await;
-        let (context, key) = (&self.kept.context, run.id().to_string());
+        let context = &self.kept.context;
+        let key = run.id().to_string();
         let mut record = context.records.get(&key).unwrap().unwrap();
         record.bytes = Some(bytes);
         context.put(RecordBatch::default(), &key, &record).await.unwrap();
@@ -157,7 +159,8 @@ fn messages_are_pinned() {
 async fn an_equal_call_joins_until_the_result_is_delivered() {
     let bed = Bed::new(DAY).await;
     let run = bed.claimed(r#"{"a":1,"b":2}"#).await;
-    let (id, equal) = (run.id(), r#"{ "b":2, "a":1 }"#);
+    let id = run.id();
+    let equal = r#"{ "b":2, "a":1 }"#;
     assert_eq!(bed.begin(1, equal).await.unwrap().id(), id);
     assert!(bed.begin(2, equal).await.unwrap().is_original());
     assert!(bed.kept.get(id, Some(&principal(2))).await.is_err());
@@ -250,11 +253,13 @@ async fn without_a_majority_no_error_says_that_the_tool_was_not_called() {
 #[tokio::test]
 async fn a_lost_run_is_unknown_only_if_it_was_sent() {
     let bed = Bed::new(DAY).await;
-    let (sent, waiting) = (bed.claimed("1").await, bed.claimed("2").await);
+    let sent = bed.claimed("1").await;
+    let waiting = bed.claimed("2").await;
     sent.start().await.unwrap();
     let approval = ApprovalId::from_ulid(Ulid(1));
     waiting.wait_for_approval(approval, &"salary list").await.unwrap();
-    let (sent_id, waiting_id) = (sent.id(), waiting.id());
+    let sent_id = sent.id();
+    let waiting_id = waiting.id();
     bed.kept.context.settle().await.unwrap();
     assert!(bed.kept.get(sent_id, None).await.unwrap().is_claimed());
 
@@ -319,7 +324,8 @@ async fn a_file_stays_until_its_record_expires() {
 #[tokio::test]
 async fn delivered_results_make_room_and_refuse_no_call() {
     let bed = Bed::new(DAY).await;
-    let (context, mut ids) = (&bed.kept.context, Vec::new());
+    let context = &bed.kept.context;
+    let mut ids = Vec::new();
     for arguments in ["1", "2", "3"] {
         let id = bed.ended(arguments, RESULT_BYTES_MAX / 2).await;
         context.write_delivery(id).await;
@@ -374,7 +380,8 @@ async fn the_record_of_an_ended_call_starts_the_copy() {
 
 #[tokio::test]
 async fn a_result_is_on_a_second_node_before_its_call_ends() {
-    let (net, mut beds) = (Net::new(4, 4), Vec::new());
+    let net = Net::new(4, 4);
+    let mut beds = Vec::new();
     for number in 0..3 {
         beds.push(Bed::on(net.node(number), DAY).await);
     }
@@ -387,7 +394,8 @@ async fn a_result_is_on_a_second_node_before_its_call_ends() {
     beds.push(Bed::fetching(net.node(3), DAY, answer).await);
     // Node 1 is dead, and node 2 cannot fetch files.
     net.kill(1);
-    let (runner, second) = (&beds[0].kept.context, &beds[3].kept.context);
+    let runner = &beds[0].kept.context;
+    let second = &beds[3].kept.context;
     // The nodes are asked in random order.
     for arguments in ["1", "2", "3", "4", "5", "6"] {
         let key = beds[0].ended(arguments, 1).await.to_string();
@@ -453,13 +461,16 @@ impl Model {
     }
 
     fn step(&mut self, rng: &mut fastrand::Rng) {
-        let (at, time) = (rng.usize(..3), Timestamp::default());
+        let at = rng.usize(..3);
+        let time = Timestamp::default();
         if self.calls.is_empty() || rng.u8(..8) == 0 {
             return self.begin(at);
         }
         let number = rng.usize(self.calls.len().saturating_sub(2)..self.calls.len());
-        let (call, here) = (&mut self.calls[number], &mut self.nodes[at]);
-        let (id, has_run) = (call.id, here.runs.contains_key(&call.id));
+        let call = &mut self.calls[number];
+        let here = &mut self.nodes[at];
+        let id = call.id;
+        let has_run = here.runs.contains_key(&call.id);
         match rng.u8(..12) {
             0 | 1 => here.callers.retain(|caller| caller.call != id),
             2 | 3 if !has_run && call.claim(node(at)) => {
@@ -499,7 +510,8 @@ impl Model {
 fn in_any_order_a_call_is_sent_once_and_no_delivered_result_is_joined() {
     let mut sent = 0;
     for seed in 0..200 {
-        let (mut model, mut rng) = (Model::default(), fastrand::Rng::with_seed(seed));
+        let mut model = Model::default();
+        let mut rng = fastrand::Rng::with_seed(seed);
         for _ in 0..400 {
             model.step(&mut rng);
         }

@@ -225,7 +225,8 @@ impl KeptContext {
 
     /// Each node settles the calls that it no longer runs, as after a restart. The leader settles those of nodes that are gone.
     pub(super) async fn settle(&self) -> Result<(), WriteError> {
-        let (mut losses, mut abandoned) = (Vec::new(), Vec::new());
+        let mut losses = Vec::new();
+        let mut abandoned = Vec::new();
         let leads = self.cluster.leads();
         for call in self.calls_at("unfinished/", None)? {
             if self.has_lost_runner(&call) {
@@ -309,8 +310,10 @@ impl KeptContext {
 
     /// Counts the undelivered long calls and their bytes, and finds the records that must go. Reads all records.
     pub(super) fn take_stock(&self) -> Stock {
-        let (mut stock, mut delivered) = (Stock::default(), Vec::new());
-        let (mut calls, mut bytes) = (0, 0);
+        let mut stock = Stock::default();
+        let mut delivered = Vec::new();
+        let mut calls = 0;
+        let mut bytes = 0;
         for (key, record) in self.records.scan_prefix("").filter_map(Result::ok) {
             if record.is_expired(clock::now()) {
                 stock.expired.push((key, record));

@@ -139,9 +139,10 @@ pub(super) fn beyond_scope(
     };
     let has_server =
         scope.servers.is_empty() || matches_any(&scope.servers, server) || via.is_some_and(is_in_servers);
-    match has_server && is_named {
-        false => Some(Reason::OutOfScope),
-        true => (scope.read_only && !is_read_only).then_some(Reason::NotReadOnly),
+    if has_server && is_named {
+        (scope.read_only && !is_read_only).then_some(Reason::NotReadOnly)
+    } else {
+        Some(Reason::OutOfScope)
     }
 }
 

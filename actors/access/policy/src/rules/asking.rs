@@ -15,9 +15,10 @@ use super::rule::Applies;
 /// Of two rules that require approval, the one that records name: the one without the approver `caller`, else the first.
 pub(super) fn stricter<'a>(first: &'a AccessRule, second: &'a AccessRule) -> &'a AccessRule {
     let is_lenient = |rule: &AccessRule| rule.definition.lets_caller_approve();
-    match is_lenient(first) && !is_lenient(second) {
-        true => second,
-        false => first,
+    if is_lenient(first) && !is_lenient(second) {
+        second
+    } else {
+        first
     }
 }
 

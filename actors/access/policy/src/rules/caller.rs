@@ -137,9 +137,11 @@ impl<'a> Caller<'a> {
             name: &self.principal.name,
             key: self.key.map_or("", |key| &key.name),
             role: self.role(),
-            claims: self
-                .claims()
-                .filter(|_| self.key.is_none_or(|key| key.sees_claims)),
+            claims: if self.key.is_none_or(|key| key.sees_claims) {
+                self.claims()
+            } else {
+                None
+            },
         };
         if let Some(consent) = self.consent() {
             attributes.name = &consent.name;
@@ -253,7 +255,11 @@ impl<'a> Caller<'a> {
             (None, Some(user)) => &user.claims,
             (None, None) => return false,
         };
-        let group = self.groups.get(group).filter(|_| !claims.is_empty());
+        let group = if !claims.is_empty() {
+            self.groups.get(group)
+        } else {
+            None
+        };
         group.is_some_and(|group| group.claims.iter().any(|claim| claims.contains(claim)))
     }
 }

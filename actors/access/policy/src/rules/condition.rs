@@ -275,7 +275,8 @@ impl<'de> Visitor<'de> for Strict {
     }
 
     fn visit_map<A: MapAccess<'de>>(self, mut members: A) -> Result<Value, A::Error> {
-        let (mut map, mut names) = (HashMap::new(), BTreeSet::new());
+        let mut map = HashMap::new();
+        let mut names = BTreeSet::new();
         while let Some(name) = members.next_key::<String>()? {
             if !names.insert(folded(&name)) {
                 return Err(A::Error::custom(format!(
@@ -386,7 +387,8 @@ mod tests {
     use crate::Policy;
 
     fn holds(condition: &str, arguments: &str) -> Result<bool, String> {
-        let (policy, ada) = (Policy::default(), Principal::anonymous());
+        let policy = Policy::default();
+        let ada = Principal::anonymous();
         let arguments = RawValue::from_string(arguments.to_owned()).unwrap();
         Condition::compile(condition).unwrap().holds(&Facts {
             caller: &policy.caller(&ada),

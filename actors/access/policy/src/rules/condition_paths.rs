@@ -65,9 +65,10 @@ fn agreed(mut answers: impl Iterator<Item = Option<bool>>) -> Option<bool> {
 
 fn is_in_any(path: &str, folders: &[&str]) -> Option<bool> {
     let answers: Vec<Option<bool>> = folders.iter().map(|folder| is_in(path, folder)).collect();
-    match answers.contains(&Some(true)) {
-        true => Some(true),
-        false => agreed(answers.into_iter()),
+    if answers.contains(&Some(true)) {
+        Some(true)
+    } else {
+        agreed(answers.into_iter())
     }
 }
 
@@ -113,9 +114,10 @@ impl Reading {
         if path.is_empty() || path.starts_with(['~', '$']) || path.contains(char::is_control) {
             return None;
         }
-        let mut path = match self.ignores_case {
-            true => path.to_lowercase().nfc().collect(),
-            false => path.to_owned(),
+        let mut path = if self.ignores_case {
+            path.to_lowercase().nfc().collect()
+        } else {
+            path.to_owned()
         };
         if self.splits_at_backslash {
             path = path.replace('\\', "/");

@@ -269,7 +269,11 @@ impl Policy {
         if caller.key.is_some_and(|key| key.scope.scim) {
             return Decision::of(Reason::OutOfScope, None);
         }
-        let key = caller.key.filter(|_| !is_routing(server, action));
+        let key = if !is_routing(server, action) {
+            caller.key
+        } else {
+            None
+        };
         if let Some(reason) = key.and_then(|key| beyond_scope(key, caller.via(), server, action)) {
             return Decision::of(reason, None);
         }
@@ -458,8 +462,10 @@ impl Policy {
     }
 
     fn decide_by_rules(&self, caller: &Caller<'_>, server: &str, action: &Action<'_>) -> Decision {
-        let (via, is_routing) = (caller.via(), is_routing(server, action));
-        let (mut allowing, mut asked_by) = (Allowing::default(), None);
+        let via = caller.via();
+        let is_routing = is_routing(server, action);
+        let mut allowing = Allowing::default();
+        let mut asked_by = None;
         for compiled in self.rules_about(via, server) {
             let rule = &compiled.rule;
             if is_routing && !via.is_some_and(|via| compiled.is_about_virtual(via, server)) {

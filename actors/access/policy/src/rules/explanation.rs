@@ -128,7 +128,8 @@ impl Policy {
         if is_routing(server, action) {
             return None;
         }
-        let (mut conditional, mut certain) = (Vec::new(), Vec::new());
+        let mut conditional = Vec::new();
+        let mut certain = Vec::new();
         for compiled in self.rules_about(caller.via(), server) {
             let effect = compiled.rule.definition.effect;
             match compiled.applies(caller, server, action) {
@@ -139,7 +140,13 @@ impl Policy {
             }
         }
         let first = |wanted: RuleEffect| conditional.iter().find(|(effect, _)| *effect == wanted).copied();
-        let unless_certain = |wanted: RuleEffect| first(wanted).filter(|_| !certain.contains(&wanted));
+        let unless_certain = |wanted: RuleEffect| {
+            if !certain.contains(&wanted) {
+                first(wanted)
+            } else {
+                None
+            }
+        };
         first(RuleEffect::Deny)
             .or_else(|| unless_certain(RuleEffect::Allow))
             .or_else(|| unless_certain(RuleEffect::Ask))
@@ -159,9 +166,10 @@ fn in_words(rule: &AccessRule) -> String {
     let definition = &rule.definition;
     let annotations = definition.annotations.iter().map(ToString::to_string);
     let tools: Vec<String> = definition.tools.iter().cloned().chain(annotations).collect();
-    let tools = match tools.is_empty() {
-        true => "all tools".to_owned(),
-        false => tools.join(" "),
+    let tools = if tools.is_empty() {
+        "all tools".to_owned()
+    } else {
+        tools.join(" ")
     };
     format!("{} {tools} (rule {})", definition.effect, rule.id)
 }

@@ -128,7 +128,8 @@ impl<'a> Comparison<'a> {
         if !self.differs(None, server) && !self.known.new_servers.contains(server) {
             return;
         }
-        let (before, after) = (self.before, self.after);
+        let before = self.before;
+        let after = self.after;
         self.note_state(server, |policy| policy.is_closed(server));
         let rules = before
             .rules_about(None, server)
@@ -204,7 +205,9 @@ impl<'a> Comparison<'a> {
     where
         'a: 'e,
     {
-        let (before, after, known) = (self.before, self.after, self.known);
+        let before = self.before;
+        let after = self.after;
+        let known = self.known;
         let is_new = known.new_servers.contains(name);
         let mut found: BTreeMap<RuleCaller, [String; 2]> = BTreeMap::new();
         for principal in &known.principals {
@@ -330,7 +333,8 @@ impl Policy {
         {
             return Reach::Nothing;
         }
-        let (mut allowing, mut denying) = (0_usize, 0);
+        let mut allowing = 0_usize;
+        let mut denying = 0;
         for compiled in self.rules_about(caller.via(), server) {
             match (
                 compiled.rule.definition.effect,
@@ -352,7 +356,9 @@ impl Policy {
 /// "resources, prompts, all tools except a; some calls of a". Empty if no example has a share.
 fn in_words(examples: &[Example<'_>], share_of: impl Fn(usize) -> Share) -> String {
     let phrase = |share: Share| {
-        let (mut with, mut without, mut parts) = (Vec::new(), Vec::new(), Vec::new());
+        let mut with = Vec::new();
+        let mut without = Vec::new();
+        let mut parts = Vec::new();
         for (at, example) in examples.iter().enumerate() {
             match (example.tool, share_of(at) == share) {
                 (Some((_, name)), true) => with.push(name),

@@ -67,7 +67,8 @@ impl Policy {
 
     /// The policy with one more user for each of these callers, who matches no other caller.
     fn with_examples(&self, callers: &[RuleCaller]) -> (Self, Vec<Principal>) {
-        let (mut records, mut principals) = (self.records(), Vec::new());
+        let mut records = self.records();
+        let mut principals = Vec::new();
         for caller in callers {
             let user = User {
                 id: UserId::from_ulid(Ulid::generate()),
@@ -105,7 +106,8 @@ impl Policy {
         callers.sort();
         let (policy, mut principals) = self.with_examples(&callers);
         if let Some(only) = only {
-            (callers, principals) = (vec![caller_of(&policy, &only)], vec![only]);
+            callers = vec![caller_of(&policy, &only)];
+            principals = vec![only];
         }
         let virtual_names = known
             .virtual_servers
@@ -113,14 +115,13 @@ impl Policy {
             .map(|(server, _)| format!("virtual/{}", server.name));
         let servers: Vec<String> = known.servers.iter().cloned().chain(virtual_names).collect();
         // What may be used of a server is what its addition grants.
-        (known.new_servers, known.principals) = (servers.iter().cloned().collect(), principals);
+        known.new_servers = servers.iter().cloned().collect();
+        known.principals = principals;
         let impact = impact_of(&policy, &policy, &known);
         let gains = by_caller(&impact.gains);
         let row = |(caller, principal): (RuleCaller, &Principal)| {
-            let (gains, named) = (
-                gains.get(&caller_of(&policy, principal)),
-                policy.caller(principal),
-            );
+            let gains = gains.get(&caller_of(&policy, principal));
+            let named = policy.caller(principal);
             let cell = |server: &String| {
                 let own_name = server.strip_prefix("virtual/");
                 let behind = known
@@ -200,7 +201,8 @@ impl Policy {
         );
         let mut classes: HashMap<_, (Principal, Vec<RuleCaller>)> = HashMap::new();
         for principal in principals {
-            let (key, name) = (self.caller(&principal).key(), principal.name.as_str());
+            let key = self.caller(&principal).key();
+            let name = principal.name.as_str();
             let caller = key.map_or_else(
                 || RuleCaller::User(name.to_owned()),
                 |key| RuleCaller::Key(key.name.clone()),
@@ -245,7 +247,8 @@ impl Policy {
         known.principals = classes.iter().map(|(principal, _)| principal.clone()).collect();
         let impact = impact_of(before, self, &known);
         let of_members = |all: &[AffectedCalls]| {
-            let (found, mut callers_of) = (by_caller(all), BTreeMap::<_, Vec<RuleCaller>>::new());
+            let found = by_caller(all);
+            let mut callers_of = BTreeMap::<_, Vec<RuleCaller>>::new();
             for (_, members) in &classes {
                 let mut servers_of: BTreeMap<&str, Vec<String>> = BTreeMap::new();
                 for (server, calls) in found.get(&members[0]).into_iter().flatten() {
@@ -281,7 +284,8 @@ impl Policy {
             .iter()
             .map(|expectation| expectation.caller.clone())
             .collect();
-        let ((policy, examples), principals) = (self.with_examples(&callers), self.principals());
+        let (policy, examples) = self.with_examples(&callers);
+        let principals = self.principals();
         let check = |(expectation, example): (&&Expectation, &Principal)| {
             let is_one = matches!(expectation.caller, RuleCaller::User(_) | RuleCaller::Key(_));
             policy.contradiction(expectation, known, &principals, (!is_one).then_some(example))
@@ -340,9 +344,12 @@ impl Policy {
         let mut meant = principals.iter().filter(is_meant).chain(example);
         meant.find_map(|principal| {
             let way = ways.iter().find(|way| way.is_open(self, principal));
-            let who = || match principal.name.starts_with('\0') {
-                true => format!("a user who matches only {}", expectation.caller),
-                false => caller_of(self, principal).to_string(),
+            let who = || {
+                if principal.name.starts_with('\0') {
+                    format!("a user who matches only {}", expectation.caller)
+                } else {
+                    caller_of(self, principal).to_string()
+                }
             };
             match (way, expectation.allowed) {
                 (None, true) => Some(format!("{} may not call it", who())),
@@ -385,7 +392,8 @@ impl Way<'_> {
 }
 
 fn ways_of<'a>(expectation: &'a Expectation, known: &'a Known) -> Vec<Way<'a>> {
-    let (name, tool) = (expectation.server.as_str(), expectation.tool.as_deref());
+    let name = expectation.server.as_str();
+    let tool = expectation.tool.as_deref();
     let is_named = |server: &(Arc<VirtualServer>, bool)| server.0.name.as_str() == name && !server.1;
     let direct = Way {
         via: None,
@@ -401,9 +409,12 @@ fn ways_of<'a>(expectation: &'a Expectation, known: &'a Known) -> Vec<Way<'a>> {
                 false => continue,
             };
             let is_tool = item.kind() == VirtualKind::Tool;
-            let offers = |tool: &str| match item.is_whole() {
-                true => !found.0.names(&item.server, VirtualKind::Tool, tool),
-                false => tool == own_name,
+            let offers = |tool: &str| {
+                if item.is_whole() {
+                    !found.0.names(&item.server, VirtualKind::Tool, tool)
+                } else {
+                    tool == own_name
+                }
             };
             if tool.is_none_or(|tool| is_tool && offers(tool)) {
                 ways.push(Way {

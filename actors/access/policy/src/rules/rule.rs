@@ -54,7 +54,8 @@ impl<'a> Allowing<'a> {
         server: &str,
         action: &Action<'_>,
     ) {
-        let (rule, via) = (&compiled.rule, caller.via());
+        let rule = &compiled.rule;
+        let via = caller.via();
         if via.is_none() || compiled.is_about(server) {
             let applying = || {
                 compiled
@@ -125,9 +126,10 @@ impl CompiledRule {
         let Some(via) = caller.via() else {
             return self.applies_at(caller, server, action);
         };
-        let at_server = match self.is_about(server) {
-            true => self.applies_at(caller, server, action),
-            false => Applies::No,
+        let at_server = if self.is_about(server) {
+            self.applies_at(caller, server, action)
+        } else {
+            Applies::No
         };
         match at_server {
             Applies::No if self.is_about_virtual(via, server) => {
@@ -139,9 +141,10 @@ impl CompiledRule {
 
     /// Whether a rule about the server applies.
     pub fn applies_at(&self, caller: &Caller<'_>, server: &str, action: &Action<'_>) -> Applies {
-        match self.is_for(caller) && covers(&self.rule, server, action) {
-            true => self.holds(caller, server, action),
-            false => Applies::No,
+        if self.is_for(caller) && covers(&self.rule, server, action) {
+            self.holds(caller, server, action)
+        } else {
+            Applies::No
         }
     }
 

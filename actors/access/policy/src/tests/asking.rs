@@ -178,7 +178,8 @@ fn the_gate_lets_a_call_in_with_its_approval() {
     ];
     let ids = [rules[0].id, rules[1].id];
     let Team { records, ada } = team(rules);
-    let (gate, policy) = (CallGate::default(), PolicyHandle::default());
+    let gate = CallGate::default();
+    let policy = PolicyHandle::default();
     policy.publish(Policy::new(records));
     gate.follow(policy);
     let server = ServerName::new("crm").unwrap();

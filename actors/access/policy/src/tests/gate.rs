@@ -53,7 +53,8 @@ impl LimitCheck for OneAtOnce {
 fn a_call_passes_rules_and_limits_and_is_recorded_however_it_ends() {
     let gate = CallGate::default();
     let Team { records, ada } = team(vec![with_tools(deny("everyone", "crm"), &["delete"])]);
-    let (policy, kept) = (PolicyHandle::default(), Arc::new(Kept::default()));
+    let policy = PolicyHandle::default();
+    let kept = Arc::new(Kept::default());
     policy.publish(Policy::new(records));
     gate.follow(policy);
     gate.limit_by(Arc::new(OneAtOnce::default()));
@@ -143,12 +144,14 @@ fn a_server_of_which_nothing_may_be_used_is_not_started() {
     let some = with_tools(deny("everyone", "shop"), &["delete"]);
     let Team { records, ada } = team(vec![deny("everyone", "crm"), some]);
     let rule = records.rules[0].id.to_string();
-    let (policy, kept) = (PolicyHandle::default(), Arc::new(Kept::default()));
+    let policy = PolicyHandle::default();
+    let kept = Arc::new(Kept::default());
     policy.publish(Policy::new(records));
     gate.follow(policy);
     gate.record_to(Arc::clone(&kept) as Arc<dyn CallRecorder>);
     let check = |server: &str| {
-        let (source, server) = (&CallSource::Mcp, ServerName::new(server).unwrap());
+        let source = &CallSource::Mcp;
+        let server = ServerName::new(server).unwrap();
         gate.check_server(&CallContext::new(source, &ada, &server, method::TOOLS_CALL, None))
     };
     let refused = check("crm").unwrap_err().to_string();
@@ -159,7 +162,8 @@ fn a_server_of_which_nothing_may_be_used_is_not_started() {
 
 #[test]
 fn the_record_keeps_the_beginning_of_a_long_name() {
-    let (gate, kept) = (CallGate::default(), Arc::new(Kept::default()));
+    let gate = CallGate::default();
+    let kept = Arc::new(Kept::default());
     gate.record_to(Arc::clone(&kept) as Arc<dyn CallRecorder>);
     let params = format!(r#"{{"uri":"{}"}}"#, "é".repeat(200_000));
     drop(enter(&gate, method::RESOURCES_READ, params).unwrap());
@@ -169,9 +173,11 @@ fn the_record_keeps_the_beginning_of_a_long_name() {
 
 #[test]
 fn the_record_does_not_have_arguments_that_a_guard_refuses() {
-    let (gate, kept) = (CallGate::default(), Arc::new(Kept::default()));
+    let gate = CallGate::default();
+    let kept = Arc::new(Kept::default());
     gate.record_to(Arc::clone(&kept) as Arc<dyn CallRecorder>);
-    let (principal, server) = (Principal::anonymous(), ServerName::new("shop").unwrap());
+    let principal = Principal::anonymous();
+    let server = ServerName::new("shop").unwrap();
     let params = r#"{"name":"pay","arguments":{"card":4111111111111111}}"#;
     let params = RawValue::from_string(params.to_owned()).unwrap();
     let source = &CallSource::Mcp;
@@ -216,7 +222,8 @@ impl LimitCheck for Exhausted {
 
 #[tokio::test]
 async fn rules_and_limits_refuse_a_call_before_guards_see_it() {
-    let (gate, kept) = (CallGate::default(), Arc::new(Kept::default()));
+    let gate = CallGate::default();
+    let kept = Arc::new(Kept::default());
     let Team { records, ada } = team(vec![with_tools(deny("everyone", "crm"), &["delete"])]);
     let policy = PolicyHandle::default();
     policy.publish(Policy::new(records));
@@ -237,7 +244,8 @@ async fn rules_and_limits_refuse_a_call_before_guards_see_it() {
 
 #[test]
 fn a_call_has_one_name_and_one_object_of_arguments() {
-    let (principal, server) = (Principal::anonymous(), ServerName::new("shop").unwrap());
+    let principal = Principal::anonymous();
+    let server = ServerName::new("shop").unwrap();
     for (method, params, expected) in [
         (
             method::TOOLS_CALL,
@@ -267,7 +275,8 @@ fn a_call_has_one_name_and_one_object_of_arguments() {
 
 #[test]
 fn the_gate_reads_escaped_and_repeated_members_as_the_connection_does() {
-    let (principal, server) = (Principal::anonymous(), ServerName::new("shop").unwrap());
+    let principal = Principal::anonymous();
+    let server = ServerName::new("shop").unwrap();
     for (text, is_unambiguous) in [
         (r#"{"n\u0061me":"p\u0061y","\u0061rguments":{"name":"x"}}"#, true),
         (
@@ -305,7 +314,8 @@ fn limits_count_no_call_that_may_be_of_another_tool() {
 }
 
 fn enter(gate: &CallGate, method: &str, params: String) -> Result<CallPermit, CallRefused> {
-    let (principal, server) = (Principal::anonymous(), ServerName::new("files").unwrap());
+    let principal = Principal::anonymous();
+    let server = ServerName::new("files").unwrap();
     let params = RawValue::from_string(params).unwrap();
     gate.enter(&CallContext::new(
         &CallSource::Mcp,
@@ -329,7 +339,8 @@ fn a_task_is_decided_by_its_tool_and_an_unknown_method_as_a_tool() {
     policy.publish(Policy::new(records));
     gate.follow(policy);
     let enters = |server: &str, method: &str, task_tool: Option<&str>| {
-        let (source, server) = (&CallSource::Mcp, ServerName::new(server).unwrap());
+        let source = &CallSource::Mcp;
+        let server = ServerName::new(server).unwrap();
         let context = CallContext {
             task_tool,
             ..CallContext::new(source, &ada, &server, method, None)

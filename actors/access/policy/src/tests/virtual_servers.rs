@@ -239,11 +239,10 @@ fn a_change_names_who_gains_and_who_loses_what() {
         (deny("user:bob", "wiki"), &[], &[]),
     ];
     for (rule, closed, losses) in cases {
-        let (without, with) = (policy(&[]), policy(&[rule]));
-        let (added, removed) = (
-            impact_of(&without, &with, &known),
-            impact_of(&with, &without, &known),
-        );
+        let without = policy(&[]);
+        let with = policy(&[rule]);
+        let added = impact_of(&without, &with, &known);
+        let removed = impact_of(&with, &without, &known);
         assert_eq!(added.losses.iter().map(line).collect::<Vec<_>>(), losses);
         assert_eq!(added.closed, closed);
         assert!(added.gains.is_empty() && removed.losses.is_empty());

@@ -34,7 +34,7 @@ impl SecretCache {
     pub fn current(&self, name: &SecretName, now: Instant, within: Duration) -> Option<SecretString> {
         let secret = self.secrets.get(name)?;
         let is_current = now.saturating_duration_since(secret.asked_at) < within;
-        secret.value.clone().filter(|_| is_current)
+        if is_current { secret.value.clone() } else { None }
     }
 
     /// Takes what the source has, if anything. Says whether that is another value than before.
@@ -112,8 +112,11 @@ mod tests {
 
     #[test]
     fn changed_values_are_noticed_and_missing_ones_are_not() {
-        let (mut cache, token, now) = (SecretCache::default(), name("corp:token"), Instant::now());
-        let (alpha, beta) = (SecretString::from("alpha"), SecretString::from("beta"));
+        let mut cache = SecretCache::default();
+        let token = name("corp:token");
+        let now = Instant::now();
+        let alpha = SecretString::from("alpha");
+        let beta = SecretString::from("beta");
         assert!(
             !cache.answered(&token, Some(&alpha), now),
             "the first is no change"
@@ -127,7 +130,9 @@ mod tests {
 
     #[test]
     fn the_last_value_of_a_silent_source_is_used_for_a_bounded_time() {
-        let (mut cache, token, start) = (SecretCache::default(), name("corp:token"), Instant::now());
+        let mut cache = SecretCache::default();
+        let token = name("corp:token");
+        let start = Instant::now();
         let alpha = SecretString::from("alpha");
         cache.answered(&token, Some(&alpha), start);
         let later = start + MINUTE;
@@ -153,7 +158,8 @@ mod tests {
 
     #[test]
     fn secrets_in_use_are_due_by_their_source() {
-        let (mut cache, start) = (SecretCache::default(), Instant::now());
+        let mut cache = SecretCache::default();
+        let start = Instant::now();
         for secret in ["corp:a", "corp:b", "files:a"] {
             cache.answered(&name(secret), None, start);
         }

@@ -67,8 +67,9 @@ impl Coded for SourceError {
 }
 
 fn defined_sources(defined: &[String]) -> String {
-    match defined.is_empty() {
-        true => String::new(),
-        false => format!(". Defined sources: {}", defined.join(", ")),
+    if defined.is_empty() {
+        String::new()
+    } else {
+        format!(". Defined sources: {}", defined.join(", "))
     }
 }

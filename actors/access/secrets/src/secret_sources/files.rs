@@ -11,7 +11,8 @@ use super::{SECRET_BYTES_MAX, SourceFailure};
 
 /// The text of a file in the folder of a source, without its last line break.
 pub(super) async fn read(folder: &Path, path: &str) -> Result<Zeroizing<String>, SourceFailure> {
-    let (folder, path) = (folder.to_owned(), path.to_owned());
+    let folder = folder.to_owned();
+    let path = path.to_owned();
     try_blocking(move || {
         let folder = folder.canonicalize().map_err(|error| {
             SourceFailure::Unavailable(format!(

@@ -218,7 +218,8 @@ impl SecretSources {
 
     async fn refresh_source(&self, source: &Source) {
         source.renew_login().await;
-        let (name, every) = (&source.settings.name, source.read_every());
+        let name = &source.settings.name;
+        let every = source.read_every();
         let due = self.0.cache.lock().due(name, Instant::now(), every);
         for names in due.chunks(source.settings.requests_max.max(1)) {
             let reads = names.iter().map(|name| self.read_again(name, source));

@@ -49,7 +49,9 @@ impl Plain {
 }
 
 fn decode_layer(text: &str) -> Option<(String, Vec<(usize, usize)>)> {
-    let (mut out, mut offsets, mut copied) = (String::new(), Vec::new(), 0);
+    let mut out = String::new();
+    let mut offsets = Vec::new();
+    let mut copied = 0;
     for (at, c) in text.char_indices() {
         let escaped = match c {
             _ if at < copied => continue,
@@ -106,7 +108,8 @@ fn fold(c: char) -> Option<char> {
         code @ (0x660..=0x669 | 0x6F0..=0x6F9) => char::from_digit(code % 16, 10),
         _ if c.is_whitespace() => Some(' '),
         _ => {
-            let (mut count, mut last) = (0, c);
+            let mut count = 0;
+            let mut last = c;
             decompose_compatible(c, |part| (count, last) = (count + 1, part));
             Some(if count == 1 && last.is_ascii() { last } else { c })
         }
@@ -174,7 +177,8 @@ pub(super) fn is_textual(byte: u8) -> bool {
 
 /// The words of a text that are Base64 of a text, and what they decode to.
 pub(super) fn base64_texts(text: &str) -> impl Iterator<Item = (Range<usize>, String)> {
-    let (bytes, mut at) = (text.as_bytes(), 0);
+    let bytes = text.as_bytes();
+    let mut at = 0;
     std::iter::from_fn(move || {
         while at < bytes.len() {
             let start = at;
@@ -198,7 +202,11 @@ fn base64_text(encoded: &[u8]) -> Option<(usize, String)> {
     if !first.iter().all(|byte| sextet(*byte).is_some()) {
         return None;
     }
-    let (mut decoded, mut bits, mut count, mut line, mut end) = (Vec::new(), 0_u16, 0, 0_usize, 0);
+    let mut decoded = Vec::new();
+    let mut bits = 0_u16;
+    let mut count = 0;
+    let mut line = 0_usize;
+    let mut end = 0;
     for (at, byte) in encoded.iter().enumerate() {
         let Some(sextet) = sextet(*byte) else {
             let is_wrapped = line >= WRAPPED_CHARS_MIN && line.is_multiple_of(4);
@@ -209,7 +217,10 @@ fn base64_text(encoded: &[u8]) -> Option<(usize, String)> {
             }
             continue;
         };
-        (bits, count, line, end) = (bits << 6 | u16::from(sextet), count + 6, line + 1, at + 1);
+        bits = bits << 6 | u16::from(sextet);
+        count = count + 6;
+        line = line + 1;
+        end = at + 1;
         if count >= 8 {
             count -= 8;
             let [byte, _] = (bits >> count).to_le_bytes();

@@ -59,9 +59,10 @@ impl Format {
         let compile = || {
             let keywords: Vec<String> = self.keywords.split(',').map(regex::escape).collect();
             let keywords = format!("(?:{})", keywords.join("|"));
-            ascii_regex(&match self.pattern.contains(KEYWORDS) {
-                true => self.pattern.replace(KEYWORDS, &keywords),
-                false => format!(r"\b{keywords}{}", self.pattern),
+            ascii_regex(&if self.pattern.contains(KEYWORDS) {
+                self.pattern.replace(KEYWORDS, &keywords)
+            } else {
+                format!(r"\b{keywords}{}", self.pattern)
             })
         };
         self.compiled.get_or_init(compile).as_ref()

@@ -21,12 +21,14 @@ impl LineMasker {
     pub fn mask(&mut self, line: &str) -> String {
         let text = Zeroizing::new(format!("{}\n{line}", *self.context));
         let line_start = text.len() - line.len();
-        let (mut masked, mut copied, mut open_key) = (String::new(), line_start, None);
+        let mut masked = String::new();
+        let mut copied = line_start;
+        let mut open_key = None;
         let found = super::find(&text, &[SensitiveData::Secret], false);
         for (range, _) in found.into_iter().filter(|(range, _)| range.end >= line_start) {
             let secret = &text[range.clone()];
             let is_open = secret.starts_with("-----BEGIN") && !secret.contains("-----END");
-            open_key = secret.lines().next().filter(|_| is_open);
+            open_key = if is_open { secret.lines().next() } else { None };
             if range.end > line_start {
                 masked.push_str(&text[copied..range.start.max(copied)]);
                 masked.push_str("[secret]");
@@ -34,7 +36,11 @@ impl LineMasker {
             }
         }
         masked.push_str(&text[copied..]);
-        let open_key = open_key.filter(|_| self.key_lines < KEY_LINES_MAX);
+        let open_key = if self.key_lines < KEY_LINES_MAX {
+            open_key
+        } else {
+            None
+        };
         self.key_lines = open_key.map_or(0, |_| self.key_lines + 1);
         let context = open_key.or((line.len() <= CONTEXT_BYTES_MAX).then_some(line));
         self.context = Zeroizing::new(context.unwrap_or_default().to_owned());

@@ -101,9 +101,10 @@ impl<'a> Masker<'a> {
 
     /// The same for the value of a name, which may be JSON.
     pub(super) fn named_text(&self, name: &str, text: &str) -> Option<String> {
-        match self.name(name).is_some_and(|name| name.hides(text, true)) {
-            true => Some(self.mask(SensitiveData::Secret)),
-            false => self.in_string(name, text, DEPTH_MAX, &mut BTreeSet::new()),
+        if self.name(name).is_some_and(|name| name.hides(text, true)) {
+            Some(self.mask(SensitiveData::Secret))
+        } else {
+            self.in_string(name, text, DEPTH_MAX, &mut BTreeSet::new())
         }
     }
 
@@ -127,7 +128,9 @@ impl<'a> Masker<'a> {
     fn in_json(&self, json: &str, depth_left: usize, data: &mut BTreeSet<SensitiveData>) -> Option<String> {
         let bytes = json.as_bytes();
         let mut edits = BTreeMap::new();
-        let (mut outer, mut current, mut untracked) = (Vec::new(), Container::default(), 0_usize);
+        let mut outer = Vec::new();
+        let mut current = Container::default();
+        let mut untracked = 0_usize;
         let hidden = |name: Option<Name>, value: &str, data: &mut BTreeSet<SensitiveData>| {
             name.filter(|name| name.hides(named::without_scheme(value), true))?;
             data.insert(SensitiveData::Secret);
@@ -197,9 +200,12 @@ impl<'a> Masker<'a> {
             }
             // Numbers are PINs, but not tokens.
             let name = current.name.filter(|name| is_string || *name >= Name::Password);
-            let masked = hidden(name, &value, data).or_else(|| match is_string {
-                true => self.in_string(&current.member, &value, depth_left, data),
-                false => self.in_number(&value, data),
+            let masked = hidden(name, &value, data).or_else(|| {
+                if is_string {
+                    self.in_string(&current.member, &value, depth_left, data)
+                } else {
+                    self.in_number(&value, data)
+                }
             });
             edits.extend(masked.map(|masked| (start, (at, masked))));
             if !current.is_object {
@@ -215,7 +221,8 @@ impl<'a> Masker<'a> {
                 current.value = Some((start..at, value));
             }
         }
-        let (mut out, mut copied) = (String::new(), 0);
+        let mut out = String::new();
+        let mut copied = 0;
         for (start, (end, masked)) in edits {
             out.push_str(&json[copied..start]);
             edit::push_string(&mut out, &masked);
@@ -260,7 +267,9 @@ impl<'a> Masker<'a> {
     }
 
     fn in_text(&self, text: &str, is_uri: bool, data: &mut BTreeSet<SensitiveData>) -> Option<String> {
-        let (mut out, mut copied, mut tag) = (String::new(), 0, None);
+        let mut out = String::new();
+        let mut copied = 0;
+        let mut tag = None;
         for (range, kind) in super::find(text, self.wanted, self.is_cautious()) {
             data.insert(kind);
             out.push_str(&text[copied..range.start]);

@@ -74,7 +74,9 @@ fn words(name: &str) -> impl Iterator<Item = &[u8]> {
 
 /// The number of words in an identifier or path; 0 if the text is something else.
 pub(super) fn count_words(text: &str) -> usize {
-    let (mut count, mut bytes, mut numbered) = (0, 0, 0);
+    let mut count = 0;
+    let mut bytes = 0;
+    let mut numbered = 0;
     for word in words(text) {
         let letters = word.iter().take_while(|byte| byte.is_ascii_alphabetic()).count();
         let digits = &word[letters..];
@@ -159,7 +161,8 @@ impl Name {
         if value.len() < 3 || is_code || is_placeholder(value) {
             return false;
         }
-        let (words, has_digit) = (count_words(value), has_any(u8::is_ascii_digit));
+        let words = count_words(value);
+        let has_digit = has_any(u8::is_ascii_digit);
         let is_path = words > 0 && value.starts_with(['/', '.', '~']);
         let is_mixed = has_any(u8::is_ascii_uppercase) && has_any(u8::is_ascii_lowercase);
         let is_one_piece = !value.contains(char::is_whitespace) && !value.contains("://") && !is_path;
@@ -188,7 +191,8 @@ impl Name {
 }
 
 pub(super) fn find(text: &str, is_cautious: bool) -> Vec<Range<usize>> {
-    let (mut found, mut at) = (Vec::new(), 0);
+    let mut found = Vec::new();
+    let mut at = 0;
     while let Some(part) = NAME.as_ref().and_then(|name| name.find_at(text.as_bytes(), at)) {
         at = part.end();
         if let Some((value, is_secret)) = value_after(text, part.range(), is_cautious) {
@@ -213,13 +217,16 @@ fn start_of_name(text: &str, at: usize) -> usize {
 fn value_after(text: &str, part: Range<usize>, is_cautious: bool) -> Option<(Range<usize>, bool)> {
     let between = BETWEEN.as_ref()?.captures(&text.as_bytes()[part.end..])?;
     let start = part.end + between.get(0)?.end();
-    let (between, is_assigned) = (&text[part.end..start], between.get(1).is_some());
+    let is_assigned = between.get(1).is_some();
+    let between = &text[part.end..start];
     let name_start = start_of_name(text, part.start);
-    let (before, word) = (&text[..name_start], &text[name_start..part.end]);
+    let before = &text[..name_start];
+    let word = &text[name_start..part.end];
     // "API key" and "page token" are names, too.
-    let name = match before.ends_with(' ') && has("key token", &word.to_ascii_lowercase()) {
-        true => &text[start_of_name(text, name_start - 1)..part.end],
-        false => word,
+    let name = if before.ends_with(' ') && has("key token", &word.to_ascii_lowercase()) {
+        &text[start_of_name(text, name_start - 1)..part.end]
+    } else {
+        word
     };
     let is_announced = word.starts_with("--") || word.eq_ignore_ascii_case("bearer");
     let is_stray = match between.as_bytes() {

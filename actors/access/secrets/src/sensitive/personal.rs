@@ -100,14 +100,17 @@ fn goes_on(rest: &[u8]) -> bool {
 
 /// Tries each series of groups of digits, the longest first: a card number is often next to a date or a security code.
 pub(super) fn cards(text: &str) -> Vec<Range<usize>> {
-    let (bytes, mut found) = (text.as_bytes(), Vec::new());
+    let bytes = text.as_bytes();
+    let mut found = Vec::new();
     for number in NUMBERS.iter().flat_map(|numbers| numbers.find_iter(bytes)) {
         let is_group_start = |at: &usize| {
             let before = &bytes[..*at];
             bytes[*at].is_ascii_digit() && !before.last().is_some_and(u8::is_ascii_alphanumeric)
         };
         for start in number.range().filter(is_group_start) {
-            let (mut groups, mut at, mut longest) = (Vec::new(), start, None);
+            let mut groups = Vec::new();
+            let mut at = start;
+            let mut longest = None;
             while at < number.end() && groups.iter().sum::<usize>() < CARD_DIGITS_MAX {
                 let digits = bytes[at..]
                     .iter()
@@ -187,7 +190,8 @@ fn iban_at(text: &str) -> Option<usize> {
         .split_whitespace()
         .find_map(|of| of.strip_prefix(&country))?;
     let length: usize = length.parse().ok()?;
-    let (mut iban, mut end) = (Vec::with_capacity(length), 0);
+    let mut iban = Vec::with_capacity(length);
+    let mut end = 0;
     for (at, byte) in text.bytes().enumerate() {
         if iban.len() == length || at - end > SEPARATOR_BYTES_MAX {
             break;
@@ -201,9 +205,10 @@ fn iban_at(text: &str) -> Option<usize> {
     // In lower case, words and UUIDs can have valid check digits by chance.
     let rest = &text.as_bytes()[end..];
     let digits = iban.iter().filter(|byte| byte.is_ascii_digit()).count();
-    let is_other = match iban.iter().any(u8::is_ascii_lowercase) {
-        true => digits * 3 < length * 2 || goes_on(rest),
-        false => rest.first().is_some_and(u8::is_ascii_alphanumeric),
+    let is_other = if iban.iter().any(u8::is_ascii_lowercase) {
+        digits * 3 < length * 2 || goes_on(rest)
+    } else {
+        rest.first().is_some_and(u8::is_ascii_alphanumeric)
     };
     if iban.len() != length || is_other {
         return None;

@@ -35,13 +35,15 @@ pub fn without_credentials(field: &str, value: &Value) -> Value {
     match value {
         Value::String(text) => masked_text(field, text).into(),
         Value::Array(items) => {
-            let (mut masked, mut former) = (Vec::new(), "");
+            let mut masked = Vec::new();
+            let mut former = "";
             for item in items {
                 let text = item.as_str().unwrap_or_default();
                 let is_of_flag = former.starts_with('-') && !former.contains('=') && !text.starts_with('-');
-                masked.push(match is_of_flag && is_credential(former, text) {
-                    true => MASKED_CREDENTIAL.into(),
-                    false => without_credentials(field, item),
+                masked.push(if is_of_flag && is_credential(former, text) {
+                    MASKED_CREDENTIAL.into()
+                } else {
+                    without_credentials(field, item)
                 });
                 former = text;
             }
@@ -50,7 +52,7 @@ pub fn without_credentials(field: &str, value: &Value) -> Value {
         Value::Object(members) => {
             let label = members.get("name").and_then(Value::as_str);
             let masked = members.iter().map(|(key, member)| {
-                let name = label.filter(|_| key == "value").unwrap_or(key);
+                let name = if key == "value" { label.unwrap_or(key) } else { key };
                 (
                     key.clone(),
                     without_credentials(&format!("{field}.{name}"), member),
@@ -111,14 +113,15 @@ fn masked_values(pattern: &Pattern, text: &str) -> String {
     };
     let masked = pattern.replace_all(text, |found: &Captures<'_>| {
         let part = |group: &str| found.name(group).map(|part| part.as_str());
-        match is_credential(part("name").unwrap_or("password"), &found["value"]) {
-            true => [
+        if is_credential(part("name").unwrap_or("password"), &found["value"]) {
+            [
                 &found["before"],
                 MASKED_CREDENTIAL,
                 part("after").unwrap_or_default(),
             ]
-            .concat(),
-            false => found[0].to_owned(),
+            .concat()
+        } else {
+            found[0].to_owned()
         }
     });
     masked.into_owned()

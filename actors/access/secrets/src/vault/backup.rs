@@ -338,7 +338,8 @@ mod tests {
 
     #[test]
     fn the_old_cluster_key_opens_a_backup_and_another_does_not() {
-        let (master, cluster) = (MasterKey::generate().unwrap(), MasterKey::generate().unwrap());
+        let master = MasterKey::generate().unwrap();
+        let cluster = MasterKey::generate().unwrap();
         let vault = meta(&master, &cluster);
         let identity = format!(r#"{{"node":"x","cluster_key":"{}"}}"#, *cluster.to_text());
         let key = BackupKey::of_key_file(&identity).unwrap();

@@ -128,7 +128,8 @@ impl VaultHandle {
     #[boxed_future]
     pub async fn put(&self, name: SecretName, value: SecretString) -> Result<SecretInfo, VaultError> {
         let put = || {
-            let (name, value) = (name.clone(), value.clone());
+            let name = name.clone();
+            let value = value.clone();
             self.change(move |reply| VaultMessage::Put { name, value, reply })
         };
         self.key.retrying(put).await
@@ -145,7 +146,9 @@ impl VaultHandle {
         value: SecretString,
     ) -> Result<SecretInfo, VaultError> {
         let replace = || {
-            let (name, expected, value) = (name.clone(), expected.clone(), value.clone());
+            let name = name.clone();
+            let expected = expected.clone();
+            let value = value.clone();
             self.ask(
                 move |reply| VaultMessage::Replace {
                     name,
@@ -166,7 +169,8 @@ impl VaultHandle {
     /// As [`put`](Self::put), but for the writing.
     pub async fn seal(&self, name: SecretName, value: SecretString) -> Result<RecordBatch, VaultError> {
         let seal = || {
-            let (name, value) = (name.clone(), value.clone());
+            let name = name.clone();
+            let value = value.clone();
             self.ask(
                 move |reply| VaultMessage::Seal { name, value, reply },
                 Deadline::within(WRITE_WITHIN),
@@ -388,7 +392,8 @@ impl VaultHandle {
         deadline: Deadline,
     ) -> Result<SecretString, VaultError> {
         let resolve = || {
-            let (template, user) = (template.clone(), user.to_owned());
+            let template = template.clone();
+            let user = user.to_owned();
             self.ask(
                 move |reply| VaultMessage::Resolve {
                     template,

@@ -257,7 +257,10 @@ impl VaultKey {
 
     /// Gets the current key from the members, unless this node has it.
     async fn fetch(&self) -> Result<(), VaultError> {
-        let (Err(VaultError::KeyAbsent), Some(peers)) = (self.current().map(drop), &self.peers) else {
+        let Err(VaultError::KeyAbsent) = self.current().map(drop) else {
+            return self.current().map(drop);
+        };
+        let Some(peers) = &self.peers else {
             return self.current().map(drop);
         };
         let membership = peers.membership();

@@ -113,7 +113,9 @@ async fn distribute(
         });
     }
     let answers = join_all(asked).await;
-    let (mut voters, mut voters_with_key, mut is_complete) = (0_usize, 0_usize, true);
+    let mut voters = 0_usize;
+    let mut voters_with_key = 0_usize;
+    let mut is_complete = true;
     let mut without_key = Vec::new();
     for (member, has_key) in membership.members.values().zip(answers) {
         if member.role == Role::Voter {

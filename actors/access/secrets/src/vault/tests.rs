@@ -120,7 +120,9 @@ async fn a_secret_replaces_only_the_expected_value() {
     let (vault, root, _) = started(folder.path(), KeySource::File).await.unwrap();
     vault.put(name("token"), "alpha".into()).await.unwrap();
     let replace = |expected: &str, value: &str| {
-        let (vault, expected, value) = (vault.clone(), expected.into(), value.into());
+        let vault = vault.clone();
+        let expected = expected.into();
+        let value = value.into();
         async move { vault.replace(name("token"), expected, value).await }
     };
     replace("alpha", "beta").await.unwrap();
@@ -258,7 +260,8 @@ async fn a_vault_with_a_key_file_is_taken_into_the_cluster() {
 
 #[tokio::test]
 async fn a_template_may_mix_secrets_of_the_vault_and_of_a_source() {
-    let (folder, mounted) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
+    let folder = tempfile::tempdir().unwrap();
+    let mounted = tempfile::tempdir().unwrap();
     fs::write(mounted.path().join("github"), "beta\n").unwrap();
     let source = SourceSettings {
         name: "files".to_owned(),
@@ -298,7 +301,8 @@ async fn secrets_are_replicated() {
         let (vault, spec) = actor(&system, ActorPath::new("node/vault"), store, key, usize::MAX).unwrap();
         nodes.push((vault, testkit::start(&system, vec![spec]).await.unwrap()));
     }
-    let (here, there) = (&nodes[0].0, &nodes[1].0);
+    let here = &nodes[0].0;
+    let there = &nodes[1].0;
     here.put(name("token"), "alpha".into()).await.unwrap();
     assert_eq!(resolve(there, "${secret:token}").await.unwrap(), "alpha");
     there.put(name("token"), "beta".into()).await.unwrap();

@@ -61,7 +61,10 @@ impl ApprovalPolicy {
             return Some(forbidden);
         }
         let access = self.access.load();
-        let planned_at = planned_at.filter(|_| access.has_asking_rules())?;
+        let planned_at = planned_at?;
+        if !access.has_asking_rules() {
+            return None;
+        }
         let arguments = to_raw_value(arguments).ok()?;
         let action = Action::Tool {
             name: &tool.name,
@@ -88,7 +91,8 @@ impl ApprovalPolicy {
 
     /// Whether an access rule may require the caller's approval of each call.
     pub(crate) fn asks_each_time(&self, tool: &ToolDocument) -> bool {
-        let (access, via) = (self.access.load(), self.via.as_deref());
+        let access = self.access.load();
+        let via = self.via.as_deref();
         access.may_ask_callers(via, &tool.server, &tool.name, tool.hints.annotations)
     }
 

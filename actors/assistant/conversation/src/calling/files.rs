@@ -36,7 +36,10 @@ pub(crate) async fn keep_files(
 ) -> Vec<Attachment> {
     let only_shows = call.server == SERVER_NAME && SHOWING_TOOLS.contains(&call.tool.as_str());
     let blocks = result.get_mut("content").and_then(Value::as_array_mut);
-    let Some(blocks) = blocks.filter(|_| !only_shows) else {
+    if only_shows {
+        return Vec::new();
+    }
+    let Some(blocks) = blocks else {
         return Vec::new();
     };
     let parts: Vec<&Value> = blocks.iter().filter_map(file_part).collect();
@@ -48,7 +51,8 @@ pub(crate) async fn keep_files(
         };
         keeping.push(keep_part(keeper, part, stem, conversation, principal));
     }
-    let (mut files, mut notes) = (Vec::new(), Vec::new());
+    let mut files = Vec::new();
+    let mut notes = Vec::new();
     for kept in join_all(keeping).await {
         match kept {
             Ok(file) => files.push(file),

@@ -58,7 +58,8 @@ impl FormsOfCall {
     async fn ask(self: Arc<Self>, form: CallForm) -> Option<FormReply> {
         let _showing = self.showing.lock().await;
         let _closing = CloseOnDrop(&self.mailbox, form.id.clone());
-        let (turn_id, number) = (self.turn_id, self.number);
+        let turn_id = self.turn_id;
+        let number = self.number;
         let (reply, replied) = Reply::channel();
         let shown = ConversationMessage::FormShown {
             turn_id,
@@ -88,7 +89,10 @@ impl ConversationActor {
 
     /// What shows the forms of a call that begins now.
     pub(crate) fn form_asker(&self, number: u32, ctx: &Context<Self>) -> Option<FormAsker> {
-        let current = self.current.as_ref().filter(|_| self.shows_forms())?;
+        let current = self.current.as_ref()?;
+        if !self.shows_forms() {
+            return None;
+        }
         let call = self.state.last_turn()?.calls.get(number as usize)?;
         let services = &self.shared.services;
         let is_long = services.caller.is_long(&call.server, &call.tool);
@@ -133,7 +137,9 @@ impl ConversationActor {
         let mut forms = self.current.iter().flat_map(|current| &current.forms);
         let open = forms.find(|open| open.form.id == reply.form_id);
         let open = open.ok_or(ConversationError::FormNotPending(self.id))?;
-        if let Some(schema) = open.form.schema.as_ref().filter(|_| reply.accepted) {
+        if reply.accepted
+            && let Some(schema) = open.form.schema.as_ref()
+        {
             check(schema, reply.content.as_ref()).map_err(ConversationError::InvalidFormContent)?;
         }
         if let Some(open) = self.close_form(&reply.form_id, ctx) {
@@ -152,9 +158,10 @@ fn check(form_schema: &Value, content: Option<&Value>) -> Result<(), String> {
     };
     let faults = faults.iter().map(|fault| fault.trim_start_matches("arguments: "));
     let faults: Vec<&str> = faults.collect();
-    match faults.is_empty() {
-        true => Ok(()),
-        false => Err(faults.join("; ")),
+    if faults.is_empty() {
+        Ok(())
+    } else {
+        Err(faults.join("; "))
     }
 }
 

@@ -39,7 +39,10 @@ impl ConversationContext {
         for (number, call) in (0..).zip(&turn.calls) {
             let is_long =
                 self.services.caller.is_long(&call.server, &call.tool) || self.has_record(turn, number);
-            if let Some(id) = long::id_of(turn, number).filter(|_| is_long && !call.is_over()) {
+            if let Some(id) = long::id_of(turn, number)
+                && is_long
+                && !call.is_over()
+            {
                 // A refused message becomes a dead letter; the call then stays in the list of running calls.
                 let _ = self.keeper.tell(KeeperMessage::CancelLongCall(id));
             }

@@ -212,7 +212,8 @@ impl StageHost {
 
     /// Ends the stage with the first of these calls that may change something.
     fn suspend(&self, calls: VecDeque<ScriptCall>) {
-        let (mut progress, mut bytes) = (self.progress.lock(), 0);
+        let mut progress = self.progress.lock();
+        let mut bytes = 0;
         for call in calls.into_iter().take(CHANGES_AT_ONCE) {
             bytes += bytes_of(&call);
             let Plan::Change(tool) = self.plan(&call) else {
@@ -221,10 +222,8 @@ impl StageHost {
             if bytes > CHANGES_BYTES_MAX && !progress.planned.is_empty() {
                 break;
             }
-            let (arguments, why) = (
-                Value::Object(call.arguments.clone()),
-                "A script made this call.".to_owned(),
-            );
+            let arguments = Value::Object(call.arguments.clone());
+            let why = "A script made this call.".to_owned();
             let route = Route::call(&tool.server, &tool.name, arguments, why);
             progress.planned.push(PlannedCall::new(route, &tool));
             progress.stage.wanted.push(call);

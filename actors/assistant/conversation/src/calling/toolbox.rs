@@ -130,7 +130,8 @@ impl TurnTools {
             SERVER_NAME => self.deadline,
             _ => self.deadline.earlier(Deadline::within(READ_WITHIN)),
         };
-        let (began, sent) = (Instant::now(), arguments.clone());
+        let began = Instant::now();
+        let sent = arguments.clone();
         let extras = CallExtras {
             is_further: *has_counted,
             forms: self.forms.clone(),

@@ -119,7 +119,8 @@ impl Keeping {
                 text: beginning(&Reading::of_step(&result).text, BEGINNING_BYTES),
                 pictures: Vec::new(),
             };
-            let (bytes, result) = (result.to_string().len(), Some(result));
+            let bytes = result.to_string().len();
+            let result = Some(result);
             (StoredResult { reading, result }, bytes, table)
         });
         let Ok((result, bytes, table)) = prepared.await else {
@@ -147,7 +148,9 @@ fn table_of(result: &Value, value: &Value, id: ResultId) -> Option<ResultTable> 
 /// Removes the structured content if the blocks have the same value, as they do for most servers.
 fn without_repetition(mut result: Value, value: &Value) -> Value {
     let structured = result.get_mut("structuredContent").map(Value::take);
-    if let Some(structured) = structured.filter(|_| value_of(&result) != *value) {
+    if let Some(structured) = structured
+        && value_of(&result) != *value
+    {
         result["structuredContent"] = structured;
     }
     result

@@ -58,7 +58,9 @@ impl ConversationsHandle {
         let not_found = || ResultError::NotFound(name.to_owned());
         let wanted = ResultName::read(name).ok_or_else(not_found)?;
         let find = || {
-            let (handle, wanted, principal) = (self.clone(), wanted.clone(), principal.clone());
+            let handle = self.clone();
+            let wanted = wanted.clone();
+            let principal = principal.clone();
             blocking(move || handle.find_result(&wanted, &principal))
         };
         if let Some(kept) = find().await?? {
@@ -82,7 +84,8 @@ impl ConversationsHandle {
         name: &ResultName,
         principal: &Principal,
     ) -> Result<Option<KeptResult>, StoreError> {
-        let (trees, mut own) = (&self.shared.trees, Vec::new());
+        let trees = &self.shared.trees;
+        let mut own = Vec::new();
         for owner in Owner::all_of(principal) {
             for kind in ConversationKind::ALL {
                 for record in trees.index.of_owner(&owner, kind) {

@@ -30,9 +30,10 @@ pub enum Decision<'a> {
 
 impl Decision<'_> {
     pub(super) fn of(is_approved: bool) -> Self {
-        match is_approved {
-            true => Self::Approve { rejected: &[] },
-            false => Self::Reject,
+        if is_approved {
+            Self::Approve { rejected: &[] }
+        } else {
+            Self::Reject
         }
     }
 }
@@ -92,7 +93,7 @@ impl RunningCall {
                 // Who says no has been understood.
                 has_failed: !is_denied,
                 is_unsure: false,
-                problem: Some(problem.clone()).filter(|_| !is_denied),
+                problem: if !is_denied { Some(problem.clone()) } else { None },
             }),
             ..Self::new(true)
         }
@@ -102,10 +103,12 @@ impl RunningCall {
 impl ConversationState {
     /// The state of a turn that begins with this message. Unless the message decides on the calls that wait, the answer names them.
     pub(super) fn begun_by(&self, text: &str) -> Running {
-        let Some(Waiting { request, .. }) = self.waiting.as_ref().filter(|_| self.submission(text).is_none())
-        else {
+        let Some(Waiting { request, .. }) = self.waiting.as_ref() else {
             return Running::default();
         };
+        if self.submission(text).is_some() {
+            return Running::default();
+        }
         let calls = request.calls.iter().filter(|call| call.needs_approval);
         let names = calls.map(|call| format!("{}/{}", call.server, escape_markdown(&call.tool)));
         let names: Vec<String> = names.collect();
@@ -143,7 +146,10 @@ impl ConversationState {
 
     /// The request for approval at which the last turn pauses.
     pub fn open_request(&self) -> Option<&ApprovalRequest> {
-        let waiting = self.waiting.as_ref().filter(|_| self.running.is_none())?;
+        let waiting = self.waiting.as_ref()?;
+        if self.running.is_some() {
+            return None;
+        }
         Some(&waiting.request)
     }
 
@@ -178,7 +184,8 @@ impl ConversationState {
 
     /// Makes the calls if all may be made unasked; asks for all if not, because their order may matter.
     pub(super) fn propose(&self, planned: &[PlannedCall], in_script: bool, at: Timestamp) -> Vec<Effect> {
-        let (mut allowed, mut refused) = (Vec::new(), Vec::new());
+        let mut allowed = Vec::new();
+        let mut refused = Vec::new();
         for call in planned {
             let mut proposed = ProposedCall {
                 in_script,
@@ -255,15 +262,17 @@ impl ConversationState {
     }
 
     fn decided(&self, request: &ApprovalRequest, decision: Decision<'_>, at: Timestamp) -> Vec<Effect> {
-        let (mut made, mut denied) = (Vec::new(), Vec::new());
+        let mut made = Vec::new();
+        let mut denied = Vec::new();
         for (place, call) in (0..).zip(request.calls.iter().cloned()) {
             let is_rejected = match decision {
                 Decision::Approve { rejected } => rejected.contains(&place),
                 Decision::Reject => call.needs_approval || call.may_change,
             };
-            match is_rejected {
-                true => denied.push((call, Problem::new(Code::CallDenied, "the call was not approved"))),
-                false => made.push(call),
+            if is_rejected {
+                denied.push((call, Problem::new(Code::CallDenied, "the call was not approved")))
+            } else {
+                made.push(call)
             }
         }
         if at > request.expires_at && made.iter().any(|call| call.needs_approval) {

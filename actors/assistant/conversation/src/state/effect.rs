@@ -71,9 +71,10 @@ impl Outcome {
         let is_as_asked = result["_meta"].get(CHANGED_KEY).is_none();
         let has_failed = results::is_error(result);
         Self {
-            text: match is_as_asked {
-                true => results::of_result(result),
-                false => results::of_whole_result(result),
+            text: if is_as_asked {
+                results::of_result(result)
+            } else {
+                results::of_whole_result(result)
             },
             is_result: is_as_asked && !has_failed,
             has_failed,

@@ -22,9 +22,10 @@ impl Running {
             .map(|note| format!("(Note: {note}.)"));
         // A request for approval shows all that will be sent.
         let fits = || serde_json::json!([&self.said, &ending.text]).to_string().len() <= STEP_TEXT_BYTES_MAX;
-        let text = match ending.status == TurnStatus::ApprovalNeeded && fits() {
-            true => ending.text,
-            false => results::cut(ending.text),
+        let text = if ending.status == TurnStatus::ApprovalNeeded && fits() {
+            ending.text
+        } else {
+            results::cut(ending.text)
         };
         let parts = [self.said.clone(), text].into_iter().chain(notes);
         Effect::Write(FlowStep::AnswerReady {
@@ -54,7 +55,10 @@ impl ConversationState {
 
     /// The answer made of what came of the calls.
     pub(super) fn finish_with_outcomes(&self) -> Effect {
-        let (Some(running), Some(turn)) = (&self.running, self.turns.back()) else {
+        let Some(running) = &self.running else {
+            return self.finish(TurnStatus::Failed, String::new(), None);
+        };
+        let Some(turn) = self.turns.back() else {
             return self.finish(TurnStatus::Failed, String::new(), None);
         };
         // A model's mistakes matter only where there is nothing else.
@@ -69,7 +73,11 @@ impl ConversationState {
             .filter_map(|(running, call)| Some((running.outcome.as_ref()?, call)))
             .collect();
         let parts = outcomes.iter().map(|(outcome, call)| {
-            let question = call.question.as_deref().filter(|_| outcomes.len() > 1);
+            let question = if outcomes.len() > 1 {
+                call.question.as_deref()
+            } else {
+                None
+            };
             (question, outcome.text.as_str())
         });
         // A model may have made one call twice.
@@ -77,9 +85,10 @@ impl ConversationState {
         parts.dedup();
         let text = results::of_parts(parts.into_iter());
         let all_failed = outcomes.iter().all(|(outcome, _)| outcome.has_failed);
-        let status = match all_failed || outcomes.iter().any(|(outcome, _)| outcome.is_unsure) {
-            true => TurnStatus::Failed,
-            false => TurnStatus::Answered,
+        let status = if all_failed || outcomes.iter().any(|(outcome, _)| outcome.is_unsure) {
+            TurnStatus::Failed
+        } else {
+            TurnStatus::Answered
         };
         let problem = outcomes.iter().find_map(|(outcome, _)| outcome.problem.clone());
         self.finish(status, text, problem)
@@ -129,9 +138,10 @@ impl ConversationState {
     /// may be told.
     pub fn given_up(&self, problem: Problem) -> Option<FlowStep> {
         let running = self.running.as_ref()?;
-        let warning = match running.calls.iter().any(|call| !call.safe_to_repeat) {
-            true => " A tool that may change data was already called. Check the data before you ask again.",
-            false => "",
+        let warning = if running.calls.iter().any(|call| !call.safe_to_repeat) {
+            " A tool that may change data was already called. Check the data before you ask again."
+        } else {
+            ""
         };
         let text = format!("I could not finish the answer: {}.{warning}", problem.detail);
         self.finish(TurnStatus::Failed, text, Some(problem)).into_step()

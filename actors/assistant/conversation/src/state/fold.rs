@@ -173,7 +173,8 @@ fn apply_to_replies(step: FlowStep, turn: &mut Turn, running: Option<&mut Runnin
             notes.into_iter().for_each(|note| running.note(note));
         }
         FlowStep::ApprovalRequested { calls, expires_at } => {
-            let (number, said) = (running.approvals, running.said.clone());
+            let number = running.approvals;
+            let said = running.said.clone();
             turn.approval = Some(ApprovalRequest {
                 calls,
                 expires_at,
@@ -219,7 +220,11 @@ fn apply_to_calls(step: FlowStep, at: Timestamp, turn: &mut Turn, running: Optio
             if let Some(running) = running {
                 running.calls.push(RunningCall::refused(&call, &problem));
             }
-            let script = running_script(turn).filter(|_| call.in_script);
+            let script = if call.in_script {
+                running_script(turn)
+            } else {
+                None
+            };
             turn.calls.push(ToolCall {
                 script,
                 ..refused_call(call, problem)
@@ -235,7 +240,7 @@ fn apply_to_calls(step: FlowStep, at: Timestamp, turn: &mut Turn, running: Optio
             may_change: _,
             in_script,
         } => {
-            let script = running_script(turn).filter(|_| in_script);
+            let script = if in_script { running_script(turn) } else { None };
             turn.status = TurnStatus::Calling;
             turn.calls.push(ToolCall {
                 started_at: Some(at),

@@ -89,7 +89,8 @@ impl ConversationState {
 
     /// Why the language model may call no further tool in this turn.
     pub fn limit_reached(&self) -> Option<String> {
-        let (running, limits) = (self.running.as_ref()?, &self.limits);
+        let running = self.running.as_ref()?;
+        let limits = &self.limits;
         if running.replies + 1 >= limits.replies_max {
             Some(format!(
                 "the limit of {} replies per question is reached (conversation.replies_max)",

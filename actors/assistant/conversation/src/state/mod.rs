@@ -301,7 +301,10 @@ impl ConversationState {
         let running = self.running.as_ref().and_then(|running| running.calls.get(place));
         let is_running = running.is_some_and(|call| call.outcome.is_none());
         let call = self.turns.back_mut().and_then(|turn| turn.calls.get_mut(place));
-        let Some(call) = call.filter(|_| is_running) else {
+        if !is_running {
+            return false;
+        }
+        let Some(call) = call else {
             return false;
         };
         call.progress = Some(progress);
@@ -322,7 +325,10 @@ impl ConversationState {
     /// A call brought a result.
     pub fn call_answered(&mut self, number: u32, result: CallResult, duration_ms: u64) -> Vec<Effect> {
         let CallResult { result, files, table } = result;
-        let (Some(running), Some(turn)) = (self.running.as_mut(), self.turns.back()) else {
+        let Some(running) = self.running.as_mut() else {
+            return Vec::new();
+        };
+        let Some(turn) = self.turns.back() else {
             return Vec::new();
         };
         let outcome = Outcome::of_result(&result);
@@ -359,11 +365,17 @@ impl ConversationState {
 
     /// A call brought no result. It is made once more where that is safe.
     pub fn call_failed(&mut self, number: u32, failure: CallFailure) -> Vec<Effect> {
-        let (Some(running), Some(turn)) = (self.running.as_mut(), self.turns.back()) else {
+        let Some(running) = self.running.as_mut() else {
+            return Vec::new();
+        };
+        let Some(turn) = self.turns.back() else {
             return Vec::new();
         };
         let place = number as usize;
-        let (Some(state), Some(call)) = (running.calls.get_mut(place), turn.calls.get(place)) else {
+        let Some(state) = running.calls.get_mut(place) else {
+            return Vec::new();
+        };
+        let Some(call) = turn.calls.get(place) else {
             return Vec::new();
         };
         let is_safe = state.safe_to_repeat || !failure.may_have_had_effects;
@@ -391,16 +403,20 @@ impl ConversationState {
             outcome.has_code(Code::UpstreamDied) || outcome.has_code(Code::CallOutcomeUnknown)
         };
         let is_lost = outcomes.any(|outcome| outcome.is_unsure && has_died(outcome));
-        effects.push(match !is_lost && (self.thinks() || !running.has_failures()) {
-            true => self.think(),
-            false => self.finish_with_outcomes(),
+        effects.push(if !is_lost && (self.thinks() || !running.has_failures()) {
+            self.think()
+        } else {
+            self.finish_with_outcomes()
         });
         effects
     }
 
     /// Makes the calls whose turn has come: most wait for no other. What was to come after one that failed is not made.
     fn due(&mut self) -> Vec<Effect> {
-        let (Some(running), Some(turn)) = (self.running.as_mut(), self.turns.back()) else {
+        let Some(running) = self.running.as_mut() else {
+            return Vec::new();
+        };
+        let Some(turn) = self.turns.back() else {
             return Vec::new();
         };
         let script_waits = running
@@ -413,7 +429,10 @@ impl ConversationState {
             let state = running.calls.get_mut(number as usize);
             let state = state.filter(|state| state.outcome.is_none() && !state.is_begun);
             let state = state.filter(|state| state.in_script || !script_waits);
-            let (Some(state), Some(went_well)) = (state, went_well) else {
+            let Some(state) = state else {
+                continue;
+            };
+            let Some(went_well) = went_well else {
                 continue;
             };
             effects.push(if went_well {

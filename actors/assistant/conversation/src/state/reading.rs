@@ -22,19 +22,21 @@ impl Running {
             .route
             .take()
             .or_else(|| Some(route(ending.sources.first()?, ending.confidence)));
-        let (mut steps, mut bytes_left) = (Vec::new(), BYTES_MAX);
+        let mut steps = Vec::new();
+        let mut bytes_left = BYTES_MAX;
         for (number, read) in (self.calls.len() as u32..).zip(ending.sources.iter().take(CALLS_MAX)) {
             let arguments = Value::Object(read.arguments.clone());
             let Some(left) = bytes_left.checked_sub(arguments.to_string().len()) else {
                 break;
             };
             let bytes = read.result.to_string().len();
-            let result = match bytes <= left {
-                true => Value::clone(&read.result),
-                false => json!({
+            let result = if bytes <= left {
+                Value::clone(&read.result)
+            } else {
+                json!({
                     "content": [{"type": "text", "text": shortened(read.text(), BEGINNING_CHARS)}],
                     "_meta": {RESULT_BYTES_KEY: bytes},
-                }),
+                })
             };
             bytes_left = left.checked_sub(bytes).unwrap_or(left);
             steps.push(FlowStep::McpCallStarted {

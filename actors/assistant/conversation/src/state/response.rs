@@ -59,7 +59,9 @@ impl ConversationState {
             }
         }
         let mut effects = self.follow(response, true, at);
-        if let Some(running) = self.running.as_ref().filter(|_| usage.is_some() || has_calls) {
+        if let Some(running) = self.running.as_ref()
+            && (usage.is_some() || has_calls)
+        {
             let replied = FlowStep::ModelReplied {
                 text: running.said.clone(),
                 tokens: usage.as_deref().map_or(0, ModelUsage::tokens),
@@ -72,7 +74,10 @@ impl ConversationState {
     }
 
     fn follow(&mut self, response: Response, is_of_model: bool, at: Timestamp) -> Vec<Effect> {
-        let (Some(running), Some(turn)) = (self.running.as_mut(), self.turns.back()) else {
+        let Some(running) = self.running.as_mut() else {
+            return Vec::new();
+        };
+        let Some(turn) = self.turns.back() else {
             return Vec::new();
         };
         match response {
@@ -86,9 +91,10 @@ impl ConversationState {
                     }
                 }
                 let asks_back = running.calls.is_empty() && running.said.trim_end().ends_with('?');
-                let status = match asks_back {
-                    true => TurnStatus::ArgumentNeeded,
-                    false => TurnStatus::Answered,
+                let status = if asks_back {
+                    TurnStatus::ArgumentNeeded
+                } else {
+                    TurnStatus::Answered
                 };
                 vec![self.finish(status, String::new(), None)]
             }

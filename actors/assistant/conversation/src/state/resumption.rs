@@ -21,7 +21,10 @@ impl ConversationState {
     /// The node stopped in the middle of a turn: continues where that is safe, and otherwise reports the interruption.
     /// `waits_for_approval` is true for a call that still waited for an approver. The call was not made, so it is made now.
     pub fn resume(&mut self, waits_for_approval: impl Fn(&ToolCall) -> bool) -> Vec<Effect> {
-        let (Some(running), Some(turn)) = (self.running.as_mut(), self.turns.back()) else {
+        let Some(running) = self.running.as_mut() else {
+            return Vec::new();
+        };
+        let Some(turn) = self.turns.back() else {
             return Vec::new();
         };
         if turn.usage.is_some() && !self.has_model {
@@ -31,7 +34,8 @@ impl ConversationState {
             return vec![Effect::Look(glance)];
         }
         if running.calls.is_empty() {
-            let (question, at) = (turn.question.clone(), turn.at);
+            let question = turn.question.clone();
+            let at = turn.at;
             return self.begin(&question, at);
         }
         let mut effects = Vec::new();

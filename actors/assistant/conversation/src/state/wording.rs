@@ -87,11 +87,10 @@ pub fn of_unknown_outcome(server: &str, tool: &str) -> String {
 /// The note on a call that replaces the text of a file.
 pub fn of_replaced(replaced: &ReplacedText) -> String {
     let file = escape_markdown(&replaced.file);
-    match replaced.certain {
-        true => format!("this call replaces the whole text of {file}"),
-        false => {
-            format!("this call replaces the whole text of {file} if the file exists; I could not read it")
-        }
+    if replaced.certain {
+        format!("this call replaces the whole text of {file}")
+    } else {
+        format!("this call replaces the whole text of {file} if the file exists; I could not read it")
     }
 }
 

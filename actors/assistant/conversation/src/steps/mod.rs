@@ -33,7 +33,8 @@ impl ConversationActor {
             instructions: current.instructions.clone(),
             model: current.model.clone(),
         });
-        let (number, content) = (self.steps_stored(), self.held.content.take());
+        let number = self.steps_stored();
+        let content = self.held.content.take();
         let summarise = self.summarise(&new);
         let trees = &self.shared.trees;
         let summarised = trees
@@ -142,7 +143,10 @@ impl ConversationActor {
 
     /// Streams the rest of the answer.
     fn tell_rest_of_answer(&self) {
-        let (Some(current), Some(turn)) = (&self.current, self.state.last_turn()) else {
+        let Some(current) = &self.current else {
+            return;
+        };
+        let Some(turn) = self.state.last_turn() else {
             return;
         };
         let streamed = current.streamed.lock();

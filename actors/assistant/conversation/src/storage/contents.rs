@@ -92,7 +92,8 @@ impl Contents {
             return Ok(PreparedContent { key, content });
         }
         let prefix = format!("{key}/{}", Ulid::generate());
-        let (mut rest, mut count) = (text.as_str(), 0);
+        let mut rest = text.as_str();
+        let mut count = 0;
         while !rest.is_empty() {
             let mut batch = RecordBatch::default();
             for _ in 0..PARTS_PER_WRITE {
@@ -101,7 +102,8 @@ impl Contents {
                     let part = Content::Text(part.to_owned());
                     self.tree
                         .put_into(&mut batch, &format!("{prefix}/{count:04}"), &part)?;
-                    (rest, count) = (after, count + 1);
+                    rest = after;
+                    count = count + 1;
                 }
             }
             self.store
@@ -175,7 +177,8 @@ mod tests {
     async fn a_long_value_exists_only_with_its_record() {
         let folder = tempfile::tempdir().unwrap();
         let contents = Contents::open(&Store::open(folder.path()).unwrap());
-        let (id, turn) = (ConversationId::from_ulid(Ulid(1)), TurnId::from_ulid(Ulid(2)));
+        let id = ConversationId::from_ulid(Ulid(1));
+        let turn = TurnId::from_ulid(Ulid(2));
         let key = Contents::key(id, turn, ContentName::Page(3));
         let value = "\"\\".repeat(60_000) + &"日本".repeat(30_000);
         contents

@@ -46,7 +46,8 @@ impl ConversationIndex {
 }
 
 fn keys(record: &ConversationRecord) -> Vec<String> {
-    let (id, used_ms) = (record.summary.id, record.summary.updated_at.unix_ms().max(0));
+    let id = record.summary.id;
+    let used_ms = record.summary.updated_at.unix_ms().max(0);
     let prefix = owner_prefix(&record.owner, record.kind());
     let mut keys = vec![format!("{prefix}{used_ms:012x}/{id}")];
     keys.extend((record.summary.turns == 0).then(|| format!("{WITHOUT_TURNS}{id}")));

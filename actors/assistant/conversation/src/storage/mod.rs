@@ -150,7 +150,8 @@ impl ConversationTrees {
         let key = id.to_string();
         let mut tries = CHANGE_TRIES;
         loop {
-            let (mut batch, mut known) = (others.clone(), self.known(id)?);
+            let mut batch = others.clone();
+            let mut known = self.known(id)?;
             if let Some((record, version)) = &mut known {
                 change(record);
                 self.conversations.guard_into(&mut batch, &key, *version);
@@ -188,7 +189,8 @@ impl ConversationTrees {
 
     /// Replaces all these instructions; an empty text removes them.
     pub async fn put_instructions(&self, principal: &Principal, text: &str) -> Result<(), WriteError> {
-        let (own, mut batch) = (Owner::of(principal), RecordBatch::default());
+        let own = Owner::of(principal);
+        let mut batch = RecordBatch::default();
         let record = InstructionsRecord {
             text: text.to_owned(),
         };
@@ -217,7 +219,8 @@ impl ConversationTrees {
         before: Option<RecordVersion>,
         last: Option<RecordVersion>,
     ) -> Result<(), WriteError> {
-        let (id, owner) = (record.summary.id, record.owner.key());
+        let id = record.summary.id;
+        let owner = record.owner.key();
         let key = id.to_string();
         let mut batch = RecordBatch::default();
         self.last_saved.guard_into(&mut batch, &owner, last);
@@ -319,7 +322,8 @@ impl ConversationTrees {
     ) -> Result<Option<ConversationRecord>, WriteError> {
         let mut batch = RecordBatch::default();
         for (position, record) in StepsRecord::pack(steps) {
-            let (first, number) = (&steps[position], number + position);
+            let first = &steps[position];
+            let number = number + position;
             let key = format!("{}/{}/{number:06}", first.conversation_id, first.turn_id);
             self.steps.guard_into(&mut batch, &key, None);
             self.steps.put_into(&mut batch, &key, &record)?;

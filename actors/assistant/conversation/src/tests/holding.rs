@@ -26,10 +26,8 @@ async fn a_question_that_only_reads_takes_one_write() {
         .unwrap();
     assert_eq!(writes(&store) - before, 1);
 
-    let (id, trees) = (
-        answer.conversation_id,
-        storage::ConversationTrees::open(&store).unwrap(),
-    );
+    let id = answer.conversation_id;
+    let trees = storage::ConversationTrees::open(&store).unwrap();
     let stored = ConversationState::rebuild(trees.steps(id).unwrap());
     assert_eq!(stored.last_turn(), Some(&answer.turn));
     let summary = trees.conversation(id).unwrap().unwrap().summary;

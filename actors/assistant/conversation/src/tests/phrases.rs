@@ -22,10 +22,9 @@ impl Responder for Phrases {
             planned.extend(address.and_then(|address| call(request, "send_mail", json!({"email": address}))));
             let mail = request.tools.tool("s", "send_mail").unwrap();
             let is_complete = form::of(&mail, &Arguments::new(), 1.0).missing.is_empty();
-            planned.extend(
-                call(request, "send_mail", json!({}))
-                    .filter(|_| is_complete && question == "send a mail message"),
-            );
+            if is_complete && question == "send a mail message" {
+                planned.extend(call(request, "send_mail", json!({})));
+            }
             let ending = match question {
                 _ if !request.may_call => return Response::Silent { said }.into(),
                 _ if !planned.is_empty() => {

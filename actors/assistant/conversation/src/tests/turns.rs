@@ -152,7 +152,8 @@ async fn an_approval_applies_to_its_turn_only() {
         .ask(question, None, &ada(), soon())
         .await
         .unwrap();
-    let (id, turn_id) = (asked.conversation_id, asked.turn.id);
+    let id = asked.conversation_id;
+    let turn_id = asked.turn.id;
     assert_eq!(
         asked.turn.approval.unwrap().calls[0].arguments["email"],
         "bob@example.org"

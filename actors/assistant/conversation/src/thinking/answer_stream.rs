@@ -62,9 +62,10 @@ impl AnswerStream {
 
 /// Adds a piece to an answer, up to the longest answer. Returns what was added.
 fn append(answer: &mut String, piece: &str, begins: bool) -> String {
-    let text = match begins && !answer.is_empty() {
-        true => format!("\n\n{piece}"),
-        false => piece.to_owned(),
+    let text = if begins && !answer.is_empty() {
+        format!("\n\n{piece}")
+    } else {
+        piece.to_owned()
     };
     let room = ANSWER_BYTES_MAX.saturating_sub(answer.len());
     let text = match text.len() > room {

@@ -91,13 +91,14 @@ pub fn fair_share(lengths: impl IntoIterator<Item = usize>, together: usize) -> 
 
 /// A text in about so many bytes. It says if it is cut.
 pub fn beginning(text: &str, bytes_max: usize) -> String {
-    match text.len() <= bytes_max {
-        true => text.to_owned(),
-        false => format!(
+    if text.len() <= bytes_max {
+        text.to_owned()
+    } else {
+        format!(
             "{}… ({} bytes in all)",
             &text[..text.floor_char_boundary(bytes_max)],
             text.len()
-        ),
+        )
     }
 }
 

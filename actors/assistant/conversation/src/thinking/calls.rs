@@ -29,7 +29,10 @@ impl Thinking {
         fault: Option<String>,
         attempt: &mut Attempt<'_>,
     ) -> (Vec<Call>, Response) {
-        let (mut calls, mut planned, mut refused, mut bytes) = (Vec::new(), Vec::new(), Vec::new(), 0);
+        let mut calls = Vec::new();
+        let mut planned = Vec::new();
+        let mut refused = Vec::new();
+        let mut bytes = 0;
         for FunctionCall { id, name, arguments } in functions {
             let values = Value::Object(arguments.clone());
             bytes += values.to_string().len();
@@ -164,7 +167,8 @@ fn route(tool: &ToolDocument, arguments: Value, attempt: &Attempt<'_>) -> Route 
     let mut candidates = attempt.candidates.iter();
     let candidate =
         candidates.find(|candidate| candidate.server == *tool.server && candidate.tool == tool.name);
-    let (model, offered) = (attempt.model.name(), attempt.transcript.tools.len());
+    let model = attempt.model.name();
+    let offered = attempt.transcript.tools.len();
     let why = format!(
         "{model} chose {}/{} from {offered} tools.",
         tool.server, tool.name

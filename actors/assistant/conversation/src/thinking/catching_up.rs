@@ -124,7 +124,8 @@ impl Thinking {
 
     /// The person's message with its attachments. The time is here, because the system text has to stay the same.
     async fn opening(&self, before: &[Turn], turn: &Turn, budget: Budget) -> Reading {
-        let (mut text, mut pictures) = (turn.question.clone(), Vec::new());
+        let mut text = turn.question.clone();
+        let mut pictures = Vec::new();
         let bytes_max = budget.results_bytes() / turn.attachments.len().max(1);
         for attachment in &turn.attachments {
             let Some(reader) = &self.services.attachments else {
@@ -165,10 +166,13 @@ impl Thinking {
                 true,
             );
         };
-        let (contents, conversation, of_step) = (self.contents.clone(), self.conversation, result.clone());
+        let contents = self.contents.clone();
+        let conversation = self.conversation;
+        let of_step = result.clone();
         let kept = blocking(move || KeptResult::load(&contents, conversation, id, of_step)).await;
         let kept = kept.unwrap_or_else(|_| KeptResult::Part(Reading::of_step(result).text));
-        let (is_part, mut shape) = (matches!(kept, KeptResult::Part(_)), None);
+        let is_part = matches!(kept, KeptResult::Part(_));
+        let mut shape = None;
         let reading = match kept {
             KeptResult::Part(text) => Reading {
                 text,

@@ -23,7 +23,10 @@ struct Running<'a> {
 
 impl Drop for Running<'_> {
     fn drop(&mut self) {
-        let Some(meter) = self.thinking.services.meter.as_ref().filter(|_| !self.is_settled) else {
+        if self.is_settled {
+            return;
+        }
+        let Some(meter) = self.thinking.services.meter.as_ref() else {
             return;
         };
         let tools = self.request.tools.iter().map(FunctionTool::bytes);
@@ -101,7 +104,8 @@ impl Thinking {
                 error: "the language model did not answer".to_owned(),
             },
         };
-        let (name, trace) = (model.model().to_owned(), cause.correlation_id);
+        let name = model.model().to_owned();
+        let trace = cause.correlation_id;
         let step = self
             .system
             .trace(&self.path, MODEL_STEP, name, trace, replied, outcome_of);

@@ -179,7 +179,8 @@ impl Thinking {
         let briefing = self.briefing(&tools);
         let mut failures = Vec::new();
         for model in &self.models {
-            let (mut context_tokens, streamed_bytes) = (model.context_tokens(), self.answer.bytes());
+            let mut context_tokens = model.context_tokens();
+            let streamed_bytes = self.answer.bytes();
             for shortened in 0..=SHORTENED_MAX {
                 // The first refusal corrects the context. What is too long again has more tokens than it seems.
                 let budget = Budget::of(context_tokens, self.tokens_max, shortened.saturating_sub(1));
@@ -307,7 +308,8 @@ impl Thinking {
             request.tool_choice = ToolChoice::Auto;
         }
 
-        let (mut begins, streamed_bytes) = (true, self.answer.bytes());
+        let mut begins = true;
+        let streamed_bytes = self.answer.bytes();
         let mut tell = |piece: &str| self.answer.tell(piece, std::mem::take(&mut begins));
         let (reply, fault) = match self.ask(attempt.model, &request, &mut tell).await {
             Ok(reply) => (reply, None),
@@ -347,7 +349,8 @@ impl Thinking {
         may_call: bool,
         attempt: &mut Attempt<'_>,
     ) -> Result<Response, Failure> {
-        let (said, ending) = (self.answer.said(), reply.ending);
+        let said = self.answer.said();
+        let ending = reply.ending;
         attempt.notes.extend(reply.notes);
         if ending == Ending::Filtered {
             attempt.withhold();
@@ -356,7 +359,11 @@ impl Thinking {
         }
         let is_whole = ending == Ending::Complete;
         // Signatures cover the calls, so they go with calls that are ignored.
-        let native = reply.native.filter(|_| may_call || reply.calls.is_empty());
+        let native = if may_call || reply.calls.is_empty() {
+            reply.native
+        } else {
+            None
+        };
         let has_results = matches!(attempt.transcript.entries.last(), Some(Entry::Result { .. }));
         let (calls, thought) = if may_call && !reply.calls.is_empty() {
             if !is_whole {
@@ -399,7 +406,8 @@ impl Thinking {
     /// Chooses the tools for the first request. Tools come first in a request, so later only the model adds any: each addition
     /// discards the provider's prompt cache.
     async fn offer(&self, attempt: &mut Attempt<'_>) {
-        let (tools, budget) = (attempt.tools, attempt.budget);
+        let tools = attempt.tools;
+        let budget = attempt.budget;
         if let Some(all) = tools.all_within(budget) {
             return tools.require(&mut attempt.transcript.tools, &all, budget);
         }

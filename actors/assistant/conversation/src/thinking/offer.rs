@@ -45,9 +45,10 @@ const WORD_BYTES_MIN: usize = 4;
 
 /// The name under which a model knows a tool. A call of an unknown function has no server.
 pub fn function_name(server: &str, tool: &str) -> String {
-    match server.is_empty() {
-        true => tool.to_owned(),
-        false => listed_tool_name(server, tool),
+    if server.is_empty() {
+        tool.to_owned()
+    } else {
+        listed_tool_name(server, tool)
     }
 }
 
@@ -97,7 +98,9 @@ impl Toolset {
         let count = |text: &str| words.iter().filter(|word| text.contains(**word)).count();
         let mut matches = Vec::new();
         for name in GENERAL.map(str::to_owned) {
-            if let Some(tool) = self.get(&name).filter(|_| !offered.contains(&name)) {
+            if let Some(tool) = self.get(&name)
+                && !offered.contains(&name)
+            {
                 let found = count(&format!("{name} {}", tool.description.to_lowercase()));
                 matches.push((found, count(&name), name));
             }
@@ -165,9 +168,12 @@ impl Toolset {
     ) {
         let mut bytes = self.bytes(&*offered);
         for name in names {
-            let Some(own_bytes) = self.bytes_of(name).filter(|_| !offered.contains(name)) else {
+            let Some(own_bytes) = self.bytes_of(name) else {
                 continue;
             };
+            if offered.contains(name) {
+                continue;
+            }
             let with_it = bytes + own_bytes;
             if with_it <= bytes_max && offered.len() < count_max {
                 offered.push(name.clone());

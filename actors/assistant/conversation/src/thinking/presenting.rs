@@ -109,7 +109,9 @@ impl Label {
 
     /// Cuts the text to its room, adds the label, and says how to read on.
     pub fn apply(&self, text: &mut String, room_bytes: usize, tools: &Toolset) {
-        let (id, all, is_named) = (self.id, text.chars().count(), text.len() >= NAMED_BYTES_MIN);
+        let id = self.id;
+        let all = text.chars().count();
+        let is_named = text.len() >= NAMED_BYTES_MIN;
         let mut end = text.floor_char_boundary(self.wanted_bytes(text).min(room_bytes));
         // A part of a row would show a wrong number.
         if let Some(line_end) = text[..end]

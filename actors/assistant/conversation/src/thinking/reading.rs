@@ -164,7 +164,8 @@ fn text_of_block(block: &Value) -> String {
 /// Whether the text has every value of the structured content. Servers usually send the same in both.
 fn is_told(structured: &Value, text: &str) -> bool {
     let parsed: Option<Value> = serde_json::from_str(text).ok();
-    let (mut open, mut compared) = (vec![structured], 0);
+    let mut open = vec![structured];
+    let mut compared = 0;
     while let Some(value) = open.pop() {
         let is_there = match value {
             _ if Some(value) == parsed.as_ref() => true,

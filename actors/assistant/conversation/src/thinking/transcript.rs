@@ -83,7 +83,8 @@ pub struct Transcript {
 impl Transcript {
     /// The transcript of the turns that count.
     pub(crate) fn load(contents: &Contents, id: ConversationId, counts: impl Fn(TurnId) -> bool) -> Self {
-        let (mut pages, mut restarts) = (Vec::new(), true);
+        let mut pages = Vec::new();
+        let mut restarts = true;
         let keys = contents.pages(id).into_iter().rev();
         for (_, key) in keys.filter(|(turn, _)| turn.as_ulid().is_nil() || counts(*turn)) {
             let Some(page) = contents.get::<Page>(&key) else {
@@ -144,7 +145,8 @@ impl Transcript {
         for entry in self.entries.iter_mut().rev().take(entries + 1) {
             match entry {
                 Entry::Person(reading) | Entry::Result { reading, .. } => {
-                    (reading.text, reading.pictures) = (WITHHELD.to_owned(), Vec::new());
+                    reading.text = WITHHELD.to_owned();
+                    reading.pictures = Vec::new();
                 }
                 Entry::Reply(reply) => WITHHELD.clone_into(&mut reply.text),
             }
@@ -161,7 +163,8 @@ impl Transcript {
 
     /// The messages of the first so many entries.
     pub fn messages(&self, entries: usize, budget: Budget) -> Vec<ChatMessage> {
-        let (mut messages, mut open) = (Vec::new(), [].iter());
+        let mut messages = Vec::new();
+        let mut open = [].iter();
         for entry in self.entries.iter().take(entries) {
             let call = match entry {
                 Entry::Reply(reply) => {
@@ -216,7 +219,8 @@ impl Transcript {
     pub fn oldest(&self, fixed_bytes: usize, budget: Budget) -> Option<usize> {
         let all: usize = self.entries.iter().map(|entry| entry.bytes(budget)).sum();
         let room = budget.bytes.saturating_sub(fixed_bytes);
-        let (mut before, mut cut) = (0, None);
+        let mut before = 0;
+        let mut cut = None;
         for (place, entry) in self.entries.iter().enumerate() {
             if !matches!(entry, Entry::Result { .. }) && before > budget.summary_bytes() * 3 / 2 {
                 if cut.is_some() && before > room {
@@ -371,9 +375,8 @@ mod tests {
     async fn pages_add_up_and_can_be_copied() {
         let folder = tempfile::tempdir().unwrap();
         let contents = Contents::open(&Store::open(folder.path()).unwrap());
-        let (id, turn) = (ConversationId::from_ulid(Ulid(1)), |number| {
-            TurnId::from_ulid(Ulid(number))
-        });
+        let id = ConversationId::from_ulid(Ulid(1));
+        let turn = |number| TurnId::from_ulid(Ulid(number));
         for number in 1..=3 {
             let mut transcript = Transcript::load(&contents, id, |_| true);
             transcript.entries.extend(chain(1));

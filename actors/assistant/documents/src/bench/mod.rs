@@ -99,7 +99,9 @@ pub fn run(
         let began = Instant::now();
         segments = with_vectors(segments, &passages, model)?;
         report.vectors_s = began.elapsed().as_secs_f64();
-        let (mut by_meaning, mut by_both, mut times) = (Vec::new(), Vec::new(), Vec::new());
+        let mut by_meaning = Vec::new();
+        let mut by_both = Vec::new();
+        let mut times = Vec::new();
         for text in texts {
             let began = Instant::now();
             let vectors = model.embed(&[text.to_owned()]).map_err(RetrievalError::Model)?;
@@ -174,7 +176,8 @@ fn put(
     mut order: impl FnMut(&str, &mut [PassageMatch]) -> Result<(), RetrievalError>,
 ) -> Result<RetrievalFigures, RetrievalError> {
     let segments: Vec<&Segment> = segments.iter().collect();
-    let (mut judged, mut times) = (Vec::new(), Vec::new());
+    let mut judged = Vec::new();
+    let mut times = Vec::new();
     for (query, question) in collection.queries.iter().zip(questions) {
         let began = Instant::now();
         let mut found = search(&segments, question, usize::MAX);

@@ -41,9 +41,12 @@ struct Cars;
 impl Embed for Cars {
     fn embed(&mut self, texts: &[String]) -> Result<Vec<Vector>, String> {
         let is_about_cars = |text: &String| text.contains("landaulet") || text.contains("car ");
-        let vector = |text: &String| match is_about_cars(text) {
-            true => Arc::from([1.0, 0.0]),
-            false => Arc::from([0.0, 1.0]),
+        let vector = |text: &String| {
+            if is_about_cars(text) {
+                Arc::from([1.0, 0.0])
+            } else {
+                Arc::from([0.0, 1.0])
+            }
         };
         Ok(texts.iter().map(vector).collect())
     }

@@ -14,7 +14,8 @@ fn files(store: &Store, net: &Net, answer: impl Fn() -> Option<Bytes> + Send + S
 
 #[tokio::test]
 async fn a_damaged_file_is_replaced_by_the_copy_of_another_node() {
-    let (folder, net) = (tempfile::tempdir().unwrap(), Net::new(2, 2));
+    let folder = tempfile::tempdir().unwrap();
+    let net = Net::new(2, 2);
     let store = Store::open(folder.path()).unwrap();
     let content = Bytes::from_static(b"report");
     let id = store.blobs().put(content.clone()).await.unwrap();
@@ -42,7 +43,8 @@ async fn a_damaged_file_is_replaced_by_the_copy_of_another_node() {
 
 #[tokio::test]
 async fn a_fetched_file_that_the_disk_refuses_is_reported_as_a_fault_of_the_disk() {
-    let (folder, net) = (tempfile::tempdir().unwrap(), Net::new(2, 2));
+    let folder = tempfile::tempdir().unwrap();
+    let net = Net::new(2, 2);
     let store = Store::open(folder.path()).unwrap();
     let content = Bytes::from_static(b"report");
     let id = BlobId::of(&content);

@@ -71,7 +71,8 @@ pub fn promote(found: &mut Vec<PassageMatch>, segments: &[&Segment], question: &
     }
     let documents = best_documents(segments, &words);
     let top = found.first().map_or(0.0, |first| first.score);
-    let (mut subjects, mut named_share) = (Vec::new(), 0.0);
+    let mut subjects = Vec::new();
+    let mut named_share = 0.0;
     for (at, share) in documents {
         let segment = segments[at];
         if share < named_share || segment.len() < 2 {
@@ -137,9 +138,12 @@ fn similar_to<'a>(at: usize, segments: &[&'a Segment]) -> Vec<&'a Segment> {
 
 /// The terms that two sorted lists have in common. One pass, because a search compares with every document.
 fn count_shared(one: &[Term], other: &[Term]) -> usize {
-    let (mut shared, mut in_one, mut in_other) = (0, 0, 0);
+    let mut shared = 0;
+    let mut in_one = 0;
+    let mut in_other = 0;
     while in_one < one.len() && in_other < other.len() {
-        let (own, theirs) = (one[in_one], other[in_other]);
+        let own = one[in_one];
+        let theirs = other[in_other];
         shared += usize::from(own == theirs);
         in_one += usize::from(own <= theirs);
         in_other += usize::from(theirs <= own);
@@ -172,11 +176,13 @@ impl<'a> Naming<'a> {
         let passage = (0..segment.len() as u32).rev().max_by_key(count_at)?;
         let is_there = |word: &Word<'_>| word.is_at(segment, passage);
         let tells = |word: &Word<'_>| is_there(word) && telling.iter().any(|one| one.terms == word.terms);
-        let (mut name, mut rest) = (Vec::new(), Vec::new());
+        let mut name = Vec::new();
+        let mut rest = Vec::new();
         for phrase in words.chunk_by(|one, next| is_there(one) && is_there(next)) {
-            match phrase.iter().any(tells) {
-                true => name.extend(phrase),
-                false => rest.extend(phrase),
+            if phrase.iter().any(tells) {
+                name.extend(phrase)
+            } else {
+                rest.extend(phrase)
             }
         }
         if name.is_empty() {

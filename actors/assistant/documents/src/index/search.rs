@@ -397,7 +397,8 @@ mod tests {
             "A flat tyre costs 12 euros.",
         ];
         let segments = texts.map(|text| {
-            let (text, pages) = (text.to_owned(), Vec::new());
+            let text = text.to_owned();
+            let pages = Vec::new();
             indexed(&DocumentText { text, pages }, Kind::Text).0
         });
         let segments: Vec<&Segment> = segments.iter().collect();
@@ -418,7 +419,8 @@ mod tests {
             "The shed has ropes.",
         ];
         let segments = texts.map(|text| {
-            let (text, pages) = (text.to_owned(), Vec::new());
+            let text = text.to_owned();
+            let pages = Vec::new();
             indexed(&DocumentText { text, pages }, Kind::Text).0
         });
         let segments: Vec<&Segment> = segments.iter().collect();

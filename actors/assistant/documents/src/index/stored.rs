@@ -117,12 +117,10 @@ impl Rest<'_> {
     fn lines(&mut self, length: usize) -> Option<Vec<String>> {
         let text = std::str::from_utf8(self.take(length)?).ok()?;
         let is_empty = text.is_empty();
-        Some(
-            text.split('\n')
-                .filter(|_| !is_empty)
-                .map(str::to_owned)
-                .collect(),
-        )
+        if is_empty {
+            return Some(Vec::new());
+        }
+        Some(text.split('\n').map(str::to_owned).collect())
     }
 }
 
@@ -146,12 +144,11 @@ mod tests {
             .map(|place| PassageText::of(place, &document.text))
             .collect();
         let segment = Segment::build(2, &places, &passages);
-        match vectors {
-            true => {
-                let vectors = vec![vec![1, 2, 3]; places.len()];
-                segment.with_vectors(Vectors::of(&vectors).unwrap())
-            }
-            false => segment,
+        if vectors {
+            let vectors = vec![vec![1, 2, 3]; places.len()];
+            segment.with_vectors(Vectors::of(&vectors).unwrap())
+        } else {
+            segment
         }
     }
 

@@ -75,7 +75,8 @@ mod tests {
         let loan = format!("The sextant is old. {brass}\n\nThe loan ends in June.");
         let texts = [loan.as_str(), "Keep the pier clean.", "Soup is served at noon."];
         let segments = texts.map(|text| {
-            let (text, pages) = (text.to_owned(), Vec::new());
+            let text = text.to_owned();
+            let pages = Vec::new();
             indexed(&DocumentText { text, pages }, Kind::Text).0
         });
         let all: Vec<&Segment> = segments.iter().collect();

@@ -95,7 +95,8 @@ impl Words {
     /// The passages that have a term.
     pub fn postings_of(&self, term: Term) -> &[Posting] {
         let bounds = self.position(term).and_then(|at| {
-            let (begin, end) = (*self.begins.get(at)?, *self.begins.get(at + 1)?);
+            let begin = *self.begins.get(at)?;
+            let end = *self.begins.get(at + 1)?;
             self.postings.get(begin as usize..end as usize)
         });
         bounds.unwrap_or_default()

@@ -121,7 +121,8 @@ mod tests {
             &[[1.0, 0.0], [0.0, 1.0], [0.6, 0.8]],
         );
         let other = segment(&["a harbour", "money"], &[[0.8, 0.6], [0.0, -1.0]]);
-        let (segments, asked) = ([&one, &other], [1.0, 0.2]);
+        let segments = [&one, &other];
+        let asked = [1.0, 0.2];
         let question = SearchQuery::new("which harbour?", Some(&asked));
         let exact = search(&segments, &question, 3);
         let vector = question.vector().unwrap_or_default();

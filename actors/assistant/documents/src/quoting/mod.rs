@@ -82,9 +82,10 @@ impl Candidate {
 
     /// Below [`SURE_MIN`] unless every term has a place.
     pub fn confidence(&self) -> f32 {
-        match self.missing().is_empty() && !self.own.is_empty() {
-            true => SURE_MIN + 0.45 * self.share(),
-            false => 0.1 + 0.3 * self.share(),
+        if self.missing().is_empty() && !self.own.is_empty() {
+            SURE_MIN + 0.45 * self.share()
+        } else {
+            0.1 + 0.3 * self.share()
         }
     }
 }

@@ -47,9 +47,12 @@ impl Statement {
     /// A row without its empty cells.
     fn row(&self, mut fields: Vec<(String, String)>) -> Self {
         fields.retain(|(_, value)| !value.is_empty());
-        let named = fields.iter().map(|(column, value)| match column.is_empty() {
-            true => value.clone(),
-            false => format!("{column}: {value}"),
+        let named = fields.iter().map(|(column, value)| {
+            if column.is_empty() {
+                value.clone()
+            } else {
+                format!("{column}: {value}")
+            }
         });
         Self {
             text: named.collect::<Vec<_>>().join(", "),
@@ -102,9 +105,11 @@ pub fn statements(source: usize, name: &str, above: Option<&str>, text: &str) ->
     let lines = text
         .lines()
         .map(|line| line.trim().trim_start_matches(['>', ' ']));
-    let (mut lines, mut columns) = (lines.peekable(), Vec::new());
+    let mut lines = lines.peekable();
+    let mut columns = Vec::new();
     // The doubts about the next table, and about the present one.
-    let (mut stated, mut unsure) = (Vec::new(), Vec::new());
+    let mut stated = Vec::new();
+    let mut unsure = Vec::new();
     while let Some(line) = lines.next() {
         let level = line.bytes().take_while(|byte| *byte == b'#').count();
         if line.starts_with('|') {
@@ -149,7 +154,8 @@ pub fn rows(source: usize, name: &str, text: &str) -> Vec<Statement> {
     let mut reader = builder.from_reader(text.as_bytes());
     let columns = reader.headers().cloned().unwrap_or_default();
     let mut empty = Statement::default();
-    (empty.source, empty.context) = (source, name.to_owned());
+    empty.source = source;
+    empty.context = name.to_owned();
     let row = |row: csv::StringRecord| {
         let names = columns.iter().map(String::from);
         empty.row(names.zip(row.iter().map(String::from)).collect())
@@ -189,9 +195,10 @@ impl Reader {
         let is_step = after_number.starts_with(". ") || after_number.starts_with(") ");
         let text = plain(item.unwrap_or(line).trim());
         let label = text.split_once(": ").map(|(label, _)| label.split(' ').count());
-        let width_min = match text.starts_with(char::is_lowercase) {
-            true => NARROW_CHARS_MIN,
-            false => WRAPPED_CHARS_MIN,
+        let width_min = if text.starts_with(char::is_lowercase) {
+            NARROW_CHARS_MIN
+        } else {
+            WRAPPED_CHARS_MIN
         };
         let is_apart = item.is_some()
             || is_step
@@ -219,7 +226,8 @@ impl Reader {
         for text in parts {
             self.add(text, self.next.shape);
         }
-        (self.next.shape, self.width) = (Shape::Sentence, 0);
+        self.next.shape = Shape::Sentence;
+        self.width = 0;
     }
 
     fn end_block(&mut self) {
@@ -229,14 +237,16 @@ impl Reader {
 
     fn add(&mut self, text: &str, shape: Shape) {
         let mut statement = self.next.clone();
-        (statement.text, statement.shape) = (text.to_owned(), shape);
+        statement.text = text.to_owned();
+        statement.shape = shape;
         self.found.extend((!text.is_empty()).then_some(statement));
     }
 }
 
 /// A text with raised digits in place of `<sup>`, which Markdown files and the texts of earlier releases have.
 fn with_raised(text: &str) -> String {
-    let (mut written, mut rest) = (String::new(), text);
+    let mut written = String::new();
+    let mut rest = text;
     while let Some((before, begun)) = rest.split_once("<sup>")
         && let Some((raised, behind)) = begun.split_once("</sup>")
     {
@@ -258,14 +268,16 @@ fn plain(line: &str) -> String {
         line = line.replace("**", "");
     }
     let unprotected = |line: String, sign: char| line.replace(&format!("\\{sign}"), &sign.to_string());
-    match line.contains('\\') {
-        true => "*_[]<>#~`".chars().fold(line, unprotected),
-        false => line,
+    if line.contains('\\') {
+        "*_[]<>#~`".chars().fold(line, unprotected)
+    } else {
+        line
     }
 }
 
 fn sentences(paragraph: &str) -> Vec<&str> {
-    let (mut found, mut begin) = (Vec::new(), 0);
+    let mut found = Vec::new();
+    let mut begin = 0;
     for (at, mark) in paragraph.match_indices(['.', '!', '?', '。', '！', '？']) {
         let rest = paragraph[at + mark.len()..].trim_start_matches(['"', '”', '’', ')', ']']);
         let is_end = match mark {

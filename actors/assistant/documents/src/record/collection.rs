@@ -89,9 +89,10 @@ impl CollectionRecord {
             || self.shared
             || principal.has_identity(self.owner.identity())
             || policy.is_among(&caller, &self.readers);
-        let writes = match principal.is_restricted {
-            true => self.shared && principal.may(Role::Admin),
-            false => is_writer || (is_reader && principal.may(Role::Admin)),
+        let writes = if principal.is_restricted {
+            self.shared && principal.may(Role::Admin)
+        } else {
+            is_writer || (is_reader && principal.may(Role::Admin))
         };
         if writes || self.owner.is(principal) {
             Right::Write
@@ -193,7 +194,8 @@ impl CollectionRecord {
             let present = list.iter().filter_map(|pinned| policy.present(pinned));
             present.map(|pinned| pinned.caller.to_string()).collect()
         };
-        let (mut readers, mut writers) = (Vec::new(), Vec::new());
+        let mut readers = Vec::new();
+        let mut writers = Vec::new();
         if may_manage {
             readers.extend(self.shared.then(|| RuleCaller::Everyone.to_string()));
             readers.extend(names(&self.readers));

@@ -143,7 +143,8 @@ impl DocumentTrees {
         admit: impl Fn(&mut DocumentRecord, &CollectionRecord) -> Result<(), DocumentError>,
     ) -> Result<DocumentRecord, DocumentError> {
         let add = |batch: &mut RecordBatch| -> Result<DocumentRecord, DocumentError> {
-            let (mut document, name) = (document.clone(), &document.collection);
+            let name = &document.collection;
+            let mut document = document.clone();
             if !name.is_personal() {
                 if let Some(known) = self.guarded_collection(batch, name)? {
                     admit(&mut document, &known)?;
@@ -344,13 +345,16 @@ impl DocumentTrees {
         closed: &CollectionRecord,
         documents: &[DocumentRecord],
     ) -> Result<(), WriteError> {
-        let (mut batch, name) = (RecordBatch::default(), closed.name.as_str());
+        let mut batch = RecordBatch::default();
+        let name = closed.name.as_str();
         let version = self.collections.version_of(name, closed);
         self.collections.guard_into(&mut batch, name, version);
         self.collections.remove_into(&mut batch, name);
         for document in documents {
             self.documents.remove_into(&mut batch, &document.id.to_string());
-            if let Some(version) = document.version.as_ref().filter(|_| document.is_present()) {
+            if let Some(version) = document.version.as_ref()
+                && document.is_present()
+            {
                 self.paths.remove_into(&mut batch, &version.key);
             }
         }

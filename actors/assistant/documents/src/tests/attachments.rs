@@ -19,7 +19,8 @@ impl Bed {
 #[tokio::test(flavor = "multi_thread")]
 async fn texts_sheets_and_pictures_are_presented_to_their_readers_only() {
     let (_folder, store) = store();
-    let (bed, ada) = (bed(&store).await, named("ada", Role::User));
+    let bed = bed(&store).await;
+    let ada = named("ada", Role::User);
     let note = bed.add("note.txt", "Grüße aus Köln".as_bytes(), None, &ada).await;
     let whole = format!(
         "File note.txt (in calls, use its document ID {})\n\nGrüße aus Köln",
@@ -68,7 +69,8 @@ async fn texts_sheets_and_pictures_are_presented_to_their_readers_only() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_sheet_is_queried_while_its_vectors_are_computed() {
     let (_folder, store) = store();
-    let (bed, ada) = (bed(&store).await, named("ada", Role::User));
+    let bed = bed(&store).await;
+    let ada = named("ada", Role::User);
     let fees = bed
         .add("fees.csv", b"Port,Fee\nKiel,12.50\nRiga,9.25\n", None, &ada)
         .await;

@@ -18,8 +18,11 @@ fn customer(number: usize) -> String {
 }
 
 fn clauses(number: usize) -> Vec<String> {
-    let (name, unit) = (customer(number), number + 1);
-    let (rent, deposit, weeks) = (1000 + 37 * number, 5000 + 110 * number, number + 2);
+    let name = customer(number);
+    let unit = number + 1;
+    let rent = 1000 + 37 * number;
+    let deposit = 5000 + 110 * number;
+    let weeks = number + 2;
     vec![
         format!("This lease is made between Quay Estates and {name}, called the tenant. It covers unit {unit} of the business park."),
         format!("The monthly rent is {rent} euros. It is due on the third working day, by transfer to the landlord."),
@@ -35,7 +38,8 @@ impl Bed {
             .iter()
             .map(|clause| format!("{clause} {SMALL_PRINT}"))
             .collect();
-        let (name, text) = (format!("{number}.txt"), sections.join("\n\n"));
+        let name = format!("{number}.txt");
+        let text = sections.join("\n\n");
         let added = self
             .add(&name, text.as_bytes(), None, &named("ada", Role::User))
             .await;

@@ -48,7 +48,8 @@ async fn read_again(bed: Bed, id: DocumentId) -> (Document, String) {
             .is_some_and(|entry| entry.is_loaded() && !entry.record.is_outdated())
     };
     eventually(PATIENCE, is_read_again).await.unwrap();
-    let (ada, deadline) = (named("ada", Role::User), Deadline::within(PATIENCE));
+    let ada = named("ada", Role::User);
+    let deadline = Deadline::within(PATIENCE);
     let read = bed
         .documents
         .read(id, Start::Offset(0), Length::Chars(10_000), &ada, deadline);

@@ -10,7 +10,8 @@ use super::*;
 async fn another_node_reads_a_document_whose_file_the_assigned_node_cannot_store() {
     let (_folders, stores): (Vec<_>, Vec<_>) = (0..3).map(|_| store()).unzip();
     join(&stores);
-    let (net, mut beds) = (Net::new(3, 3), Vec::new());
+    let net = Net::new(3, 3);
+    let mut beds = Vec::new();
     for (number, store) in stores.iter().enumerate() {
         let blind: ReadPicture = Arc::new(|_| Box::pin(async { Ok(Picture::default()) }));
         let all = stores.clone();

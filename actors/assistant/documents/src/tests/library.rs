@@ -154,7 +154,8 @@ async fn rights_follow_the_policy_and_never_pass_to_a_namesake() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_version_replaces_the_former_one_which_citations_still_open() {
     let (folder, store) = store();
-    let (bed, ada) = (bed(&store).await, named("ada", Role::User));
+    let bed = bed(&store).await;
+    let ada = named("ada", Role::User);
     let first = bed.put("a/lease.txt", "The rent is 900 euros.", &ada).await;
     let second = bed.put("a/lease.txt", "The rent is 950 euros.", &ada).await;
     let same = bed.put("a/lease.txt", "The rent is 950 euros.", &ada).await;
@@ -205,10 +206,12 @@ async fn a_version_replaces_the_former_one_which_citations_still_open() {
 #[tokio::test(flavor = "multi_thread")]
 async fn the_id_of_a_replaced_version_means_the_present_one_in_searches_and_sql() {
     let (_folder, store) = store();
-    let (bed, ada) = (bed(&store).await, named("ada", Role::User));
+    let bed = bed(&store).await;
+    let ada = named("ada", Role::User);
     let old = bed.put("rents.csv", "Flat,Rent\nA,900\nB,700\n", &ada).await.id;
     let new = bed.put("rents.csv", "Flat,Rent\nA,950\nB,700\n", &ada).await.id;
-    let (documents, deadline) = (&bed.documents, Deadline::within(PATIENCE));
+    let documents = &bed.documents;
+    let deadline = Deadline::within(PATIENCE);
     let (rows, _) = documents
         .query("SELECT max(Rent) FROM rents", &[old], Vec::new(), &ada, deadline)
         .await
@@ -236,7 +239,8 @@ async fn uploads_to_one_path_take_turns_and_keep_a_hundred_versions() {
     let of_bob = bed.upload("personal", "log.txt", "Bob's.", &bob).await.unwrap();
     let mut numbers = Vec::new();
     for round in 0..51 {
-        let (one, other) = (format!("One {round}."), format!("Other {round}."));
+        let one = format!("One {round}.");
+        let other = format!("Other {round}.");
         let (one, other) = tokio::join!(
             bed.upload("personal", "log.txt", &one, &ada),
             bed.upload("personal", "log.txt", &other, &ada)
@@ -259,7 +263,8 @@ async fn uploads_to_one_path_take_turns_and_keep_a_hundred_versions() {
 async fn an_erasure_leaves_the_library_of_a_team_to_the_administrators() {
     let (_folder, store) = store();
     let bed = bed(&store).await;
-    let ((ada, as_ada), (bob, as_bob)) = (user("ada", &[]), user("bob", &["sales"]));
+    let (ada, as_ada) = user("ada", &[]);
+    let (bob, as_bob) = user("bob", &["sales"]);
     bed.publish(&[&ada, &bob], 0);
     let draft = bed.put("plan.txt", "The harbour is silted.", &as_ada).await;
     bed.put("plan.txt", "The harbour is dredged.", &as_ada).await;
@@ -284,11 +289,13 @@ async fn an_erasure_leaves_the_library_of_a_team_to_the_administrators() {
 #[tokio::test(flavor = "multi_thread")]
 async fn rights_follow_the_renames_of_a_group() {
     let (_folder, store) = store();
-    let (bed, ada) = (bed(&store).await, named("ada", Role::User));
+    let bed = bed(&store).await;
+    let ada = named("ada", Role::User);
     bed.publish(&[], 0);
     bed.put("plan.txt", "The harbour is dredged.", &ada).await;
     bed.grant([&["group:sales"], &[], &[]], &ada).await.unwrap();
-    let (trees, mut batch) = (DocumentTrees::open(&store), troupe_store::RecordBatch::default());
+    let trees = DocumentTrees::open(&store);
+    let mut batch = troupe_store::RecordBatch::default();
     trees.rename_group(&mut batch, "sales", "trade").unwrap();
     trees.rename_group(&mut batch, "trade", "export").unwrap();
     store.write_whole(batch).await.unwrap();

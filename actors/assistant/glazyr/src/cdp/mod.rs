@@ -120,7 +120,8 @@ impl Cdp {
         match connected.unwrap_or_else(|_| Err(self.unreachable("no response"))) {
             Ok(browser) => {
                 let browser = Arc::new(browser);
-                (state.pause, state.failed) = (PAUSE_MIN, None);
+                state.pause = PAUSE_MIN;
+                state.failed = None;
                 state.browser = Some(Arc::clone(&browser));
                 Ok(browser)
             }
@@ -162,9 +163,10 @@ impl Cdp {
         if !status.is_success() {
             let said = answer.text().await.unwrap_or_default();
             let said: String = said.trim().chars().take(REFUSAL_CHARS_MAX).collect();
-            let text = match said.is_empty() {
-                true => format!("the browser at {} returned HTTP {status}", self.address),
-                false => format!("the browser at {} returned HTTP {status}: {said}", self.address),
+            let text = if said.is_empty() {
+                format!("the browser at {} returned HTTP {status}", self.address)
+            } else {
+                format!("the browser at {} returned HTTP {status}: {said}", self.address)
             };
             return Err(SourceError::Unreachable(text));
         }

@@ -121,7 +121,9 @@ impl Page {
         let (earlier, [(part, _)]) = self.parts.split_at_mut(position) else {
             return around;
         };
-        if let Some(message) = around.filter(|_| part.role == "text") {
+        if part.role == "text"
+            && let Some(message) = around
+        {
             earlier[message].0.name.extend([" ", &part.name]);
         }
         let is_message = matches!(part.role.as_str(), "alert" | "alertdialog" | "dialog" | "status");
@@ -222,19 +224,19 @@ impl Layout {
     /// Reads the answers to `DOMSnapshot.captureSnapshot` and `Page.getLayoutMetrics`.
     pub fn read(snapshot: &Value, metrics: &Value) -> Option<Self> {
         let size = |viewport: &str, name: &str| metrics[viewport][name].as_f64();
-        let (width, height) = (
-            size("cssLayoutViewport", "clientWidth")?,
-            size("cssLayoutViewport", "clientHeight")?,
-        );
+        let width = size("cssLayoutViewport", "clientWidth")?;
+        let height = size("cssLayoutViewport", "clientHeight")?;
         // The snapshot counts in pixels of the device.
         let scale = size("layoutViewport", "clientWidth")
             .map_or(1.0, |device| device / width.max(1.0))
             .max(0.01);
         let document = &snapshot["documents"][0];
-        let (nodes, layout) = (&document["nodes"], &document["layout"]);
+        let nodes = &document["nodes"];
+        let layout = &document["layout"];
         let numbers = nodes["backendNodeId"].as_array()?;
         let scrolled = |name: &str| document[name].as_f64().unwrap_or_default();
-        let (left, top) = (scrolled("scrollOffsetX"), scrolled("scrollOffsetY"));
+        let left = scrolled("scrollOffsetX");
+        let top = scrolled("scrollOffsetY");
         let boxes = layout["nodeIndex"]
             .as_array()?
             .iter()

@@ -84,7 +84,8 @@ mod tests {
         // Each text has a direction of its own, and all have a strong common one.
         let vector = |own: usize| {
             let mut numbers = vec![0.0; 33];
-            (numbers[own], numbers[32]) = (1.0, 1.5);
+            numbers[own] = 1.0;
+            numbers[32] = 1.5;
             normalised(numbers)
         };
         let vectors: Vec<Vector> = (0..32).map(vector).collect();

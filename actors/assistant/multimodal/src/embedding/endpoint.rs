@@ -141,10 +141,8 @@ impl Endpoint {
         };
         let vectors = self.vectors(texts, Purpose::Document).await?;
         let centre = self.centre.get_or_init(|| Centre::of(&vectors));
-        let (before, now) = (
-            centre.dimensions(),
-            vectors.first().map_or(0, |vector| vector.len()),
-        );
+        let before = centre.dimensions();
+        let now = vectors.first().map_or(0, |vector| vector.len());
         if before != now {
             let reason = format!(
                 "the dimension of the vectors changed from {before} to {now}. If the endpoint uses another \

@@ -103,7 +103,9 @@ impl Fetcher {
         match &file.member {
             None => rename(&part, &place).await,
             Some(member) => {
-                let (archive, member, unpacked) = (part.clone(), member.clone(), beside(&place, "unpacked"));
+                let archive = part.clone();
+                let member = member.clone();
+                let unpacked = beside(&place, "unpacked");
                 let to = unpacked.clone();
                 let work = blocking(move || unpack::member(&archive, &member, &to));
                 work.await.map_err(|error| FetchError::file(&part, error))??;

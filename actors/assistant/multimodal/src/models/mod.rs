@@ -177,9 +177,10 @@ struct Busy<'a>(&'a ModelsState, &'a str);
 
 impl<'a> Busy<'a> {
     fn begin(shared: &'a ModelsState, name: &'a str) -> Result<Self, FetchError> {
-        match shared.busy.lock().insert(name.to_owned()) {
-            true => Ok(Self(shared, name)),
-            false => Err(FetchError::Busy(name.to_owned())),
+        if shared.busy.lock().insert(name.to_owned()) {
+            Ok(Self(shared, name))
+        } else {
+            Err(FetchError::Busy(name.to_owned()))
         }
     }
 }

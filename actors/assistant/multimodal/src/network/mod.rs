@@ -154,7 +154,8 @@ impl<'w> Network<'w> {
         let Some(&[rows, columns]) = self.shape(name) else {
             return Err(Error::other(format!("the weight `{name}` is not a matrix")));
         };
-        let (mut small, mut units) = (Vec::new(), Vec::new());
+        let mut small = Vec::new();
+        let mut units = Vec::new();
         for _ in 0..rows {
             let row = numbers.next(columns)?;
             units.push(in_eight_bits(&row, &mut small));

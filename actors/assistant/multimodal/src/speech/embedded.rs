@@ -98,7 +98,11 @@ impl Embedded {
     }
 
     fn usual_voice(&self) -> Option<Voice> {
-        self.usual.filter(|_| KOKORO.find(&self.folders).is_ok())
+        if KOKORO.find(&self.folders).is_ok() {
+            self.usual
+        } else {
+            None
+        }
     }
 
     /// How likely each frame of this sound is speech; the memory is that of all sound before it.
@@ -125,7 +129,8 @@ impl Embedded {
         let listener = self.listener(stated.as_ref());
         listener.find(&self.folders)?;
         let mut parts = Vec::new();
-        let (mut spoken, mut guessed) = (stated.clone(), None);
+        let mut spoken = stated.clone();
+        let mut guessed = None;
         for part in self.parts(&sound, priority).await? {
             let seconds = part.start as f32 / HEARD_HZ as f32..part.end as f32 / HEARD_HZ as f32;
             let is_long = part.len() >= GUESSED_SAMPLES_MIN;

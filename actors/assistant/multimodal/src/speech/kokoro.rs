@@ -76,7 +76,8 @@ impl Kokoro {
     /// A sentence as samples at [`SPOKEN_HZ`](super::sound::SPOKEN_HZ). `speed` 1 is normal.
     pub fn say(&mut self, sentence: &str, voice: Voice, speed: f32) -> Result<Vec<f32>, ModelError> {
         let reader = self.reader(voice.accent())?;
-        let (phonemes, space) = (reader.of(sentence)?, reader.number(SPACE));
+        let phonemes = reader.of(sentence)?;
+        let space = reader.number(SPACE);
         let path = self.found.file(&voice.file());
         let styles = read(&path)?;
         let mut samples = Vec::new();

@@ -111,7 +111,9 @@ impl Listener {
         let rest = std::mem::take(&mut self.rest);
         self.kept.extend(rest);
         self.gone += self.kept.len() as u64;
-        (self.likely, self.silent, self.speaks) = (0, 0, false);
+        self.likely = 0;
+        self.silent = 0;
+        self.speaks = false;
         std::mem::take(&mut self.kept)
     }
 
@@ -119,7 +121,9 @@ impl Listener {
     pub fn stop(&mut self) -> Heard {
         let at_ms = self.now_ms();
         self.gone += self.kept.len() as u64;
-        (self.likely, self.silent, self.speaks) = (0, 0, false);
+        self.likely = 0;
+        self.silent = 0;
+        self.speaks = false;
         let sound = std::mem::take(&mut self.kept);
         Heard::Stopped { at_ms, sound }
     }

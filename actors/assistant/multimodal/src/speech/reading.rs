@@ -56,7 +56,9 @@ pub fn aloud(sentence: &str) -> String {
 
 fn date(found: &Captures<'_>) -> String {
     let number = |group: usize| found[group].parse::<usize>().unwrap_or_default();
-    let (year, month, day) = (&found[1], number(2), number(3));
+    let year = &found[1];
+    let month = number(2);
+    let day = number(3);
     match MONTHS.get(month.wrapping_sub(1)) {
         Some(month) if (1..=31).contains(&day) => {
             let ending = match (day % 10, day) {

@@ -58,7 +58,8 @@ fn words(text: &str) -> Vec<String> {
 
 /// Words that are wrong, missing or too much, and how many there should be.
 fn word_errors(right: &str, heard: &str) -> (usize, usize) {
-    let (right, heard) = (words(right), words(heard));
+    let right = words(right);
+    let heard = words(heard);
     let mut row: Vec<usize> = (0..=heard.len()).collect();
     for (line, word) in right.iter().enumerate() {
         let mut diagonal = std::mem::replace(&mut row[0], line + 1);

@@ -56,7 +56,8 @@ impl Classifier {
 
     /// What this picture may show, and what it looks like.
     pub fn guess(&mut self, picture: &RgbImage) -> Result<Guess, ModelError> {
-        let (right, bottom) = (picture.width() as f32, picture.height() as f32);
+        let right = picture.width() as f32;
+        let bottom = picture.height() as f32;
         let whole = [(0.0, 0.0), (right, 0.0), (right, bottom), (0.0, bottom)];
         let planes = straight(picture, &whole, self.side_pixels, self.side_pixels);
         let (kinds, look) = self

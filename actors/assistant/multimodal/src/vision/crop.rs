@@ -26,7 +26,8 @@ pub fn straight(picture: &RgbImage, corners: &Corners, width: usize, height: usi
             let mut sum = [0.0; 3];
             for below in &offsets {
                 for right in &offsets {
-                    let (column, row) = (column as f32 + right, row as f32 + below);
+                    let column = column as f32 + right;
+                    let row = row as f32 + below;
                     let x = origin.0 + along.0 * column + down.0 * row;
                     let y = origin.1 + along.1 * column + down.1 * row;
                     let colour = between(picture, x - 0.5, y - 0.5);
@@ -51,12 +52,12 @@ fn step(from: (f32, f32), to: (f32, f32), steps: usize) -> (f32, f32) {
 fn between(picture: &RgbImage, x: f32, y: f32) -> [f32; 3] {
     let x = x.clamp(0.0, (picture.width() - 1) as f32);
     let y = y.clamp(0.0, (picture.height() - 1) as f32);
-    let (left, top) = (x as u32, y as u32);
-    let (right, bottom) = (
-        (left + 1).min(picture.width() - 1),
-        (top + 1).min(picture.height() - 1),
-    );
-    let (to_right, to_bottom) = (x - left as f32, y - top as f32);
+    let left = x as u32;
+    let top = y as u32;
+    let right = (left + 1).min(picture.width() - 1);
+    let bottom = (top + 1).min(picture.height() - 1);
+    let to_right = x - left as f32;
+    let to_bottom = y - top as f32;
     let corners = [(left, top), (right, top), (left, bottom), (right, bottom)];
     let [one, two, three, four] = corners.map(|(x, y)| picture.get_pixel(x, y).0.map(f32::from));
     std::array::from_fn(|channel| {
@@ -81,7 +82,8 @@ mod tests {
         let corners = [(10.0, 10.0), (90.0, 20.0), (89.0, 28.0), (9.0, 18.0)];
         let values = straight(&picture, &corners, 480, 48);
         let plane = 480 * 48;
-        let (left, right) = (24 * 480 + 20, 25 * 480 - 20);
+        let left = 24 * 480 + 20;
+        let right = 25 * 480 - 20;
         assert_eq!([values[left], values[2 * plane + left]], [-1.0, 1.0]);
         assert_eq!([values[right], values[2 * plane + right]], [1.0, -1.0]);
     }

@@ -69,9 +69,10 @@ pub fn decode(file: &[u8]) -> Result<RgbImage, VisionError> {
         ..
     } = decode_within(BOUNDS, file)?;
     pixels.apply_orientation(orientation);
-    Ok(match pixels.color().has_alpha() {
-        true => on_paper(&pixels),
-        false => pixels.into_rgb8(),
+    Ok(if pixels.color().has_alpha() {
+        on_paper(&pixels)
+    } else {
+        pixels.into_rgb8()
     })
 }
 
@@ -167,16 +168,18 @@ fn has_whole_chunks(webp: &[u8]) -> bool {
 /// What is transparent becomes white; black, where what is drawn is bright: either way it can be read.
 fn on_paper(picture: &DynamicImage) -> RgbImage {
     let picture = picture.to_rgba8();
-    let (mut light, mut opaque) = (0_u64, 0_u64);
+    let mut light = 0_u64;
+    let mut opaque = 0_u64;
     for pixel in picture.pixels() {
         let [red, green, blue, alpha] = pixel.0.map(u64::from);
         light += (red + green + blue) * alpha / 3;
         opaque += alpha;
     }
     let is_all_opaque = opaque == u64::from(picture.width()) * u64::from(picture.height()) * 255;
-    let paper = match !is_all_opaque && light > opaque * 160 {
-        true => 0,
-        false => 255,
+    let paper = if !is_all_opaque && light > opaque * 160 {
+        0
+    } else {
+        255
     };
     let mix = |colour: u8, alpha: u8| {
         let mixed = u32::from(colour) * u32::from(alpha) + paper * (255 - u32::from(alpha));

@@ -64,7 +64,8 @@ impl Embedded {
         let places = self.ppocr.run(priority, find).await?;
         let mut lines = Vec::with_capacity(places.len());
         for some in places.chunks(LINES_AT_ONCE) {
-            let (own, some) = (Arc::clone(picture), some.to_vec());
+            let own = Arc::clone(picture);
+            let some = some.to_vec();
             let read = move |model: &mut PpOcr| -> Result<Vec<Line>, ModelError> {
                 let line = |corners| {
                     let (corners, (text, confidence)) = model.read(&own, corners)?;

@@ -263,12 +263,11 @@ async fn describe_by(endpoint: &Endpoint, picture: &Arc<RgbImage>) -> Result<Str
 async fn read_by(endpoint: &Endpoint, picture: &Arc<RgbImage>) -> Result<Vec<Line>, VisionError> {
     let text = endpoint.read(&jpeg(picture).await?).await?;
     let lines: Vec<&str> = text.lines().filter(|line| !line.trim().is_empty()).collect();
-    let (right, height) = (
-        picture.width() as f32,
-        picture.height() as f32 / lines.len().max(1) as f32,
-    );
+    let right = picture.width() as f32;
+    let height = picture.height() as f32 / lines.len().max(1) as f32;
     let line = |(number, text): (usize, &&str)| {
-        let (top, bottom) = (height * number as f32, height * (number + 1) as f32);
+        let top = height * number as f32;
+        let bottom = height * (number + 1) as f32;
         Line {
             text: (*text).to_owned(),
             confidence: 1.0,

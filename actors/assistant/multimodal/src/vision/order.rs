@@ -89,7 +89,8 @@ fn place(line: usize, corners: &Corners, turn: f32) -> LinePosition {
     let of = |pick: fn(f32, f32) -> f32, side: fn(&(f32, f32)) -> f32| {
         straight.iter().map(side).reduce(pick).unwrap_or_default()
     };
-    let (top, bottom) = (of(f32::min, |corner| corner.1), of(f32::max, |corner| corner.1));
+    let top = of(f32::min, |corner| corner.1);
+    let bottom = of(f32::max, |corner| corner.1);
     LinePosition {
         line,
         left: of(f32::min, |corner| corner.0),
@@ -254,7 +255,8 @@ mod tests {
     #[test]
     fn tables_are_read_row_by_row() {
         let cells = (0..12).rev().map(|cell: u8| {
-            let (row, column) = (f32::from(cell / 3), f32::from(cell % 3));
+            let row = f32::from(cell / 3);
+            let column = f32::from(cell % 3);
             line(
                 &cell.to_string(),
                 60.0 + column * 200.0,

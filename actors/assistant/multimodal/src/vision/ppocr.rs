@@ -56,12 +56,14 @@ impl PpOcr {
 
     /// The rectangles of all lines of text, in pixels of the picture.
     pub fn find(&mut self, picture: &RgbImage) -> Result<Vec<Corners>, ModelError> {
-        let (wide, high) = (picture.width() as f32, picture.height() as f32);
+        let wide = picture.width() as f32;
+        let high = picture.height() as f32;
         let smaller = (LOOKED_AT_PIXELS_MAX / (wide * high)).sqrt();
         let larger = (LOOKED_AT_SIDE_MIN / wide.min(high)).clamp(1.0, ENLARGED_MAX);
         let scale = larger.min(smaller);
         let side = |pixels: f32| ((pixels * scale / SIDE_STEP).round() * SIDE_STEP).max(SIDE_STEP) as usize;
-        let (columns, rows) = (side(wide), side(high));
+        let columns = side(wide);
+        let rows = side(high);
         let whole = [(0.0, 0.0), (wide, 0.0), (wide, high), (0.0, high)];
         let pixels = straight(picture, &whole, columns, rows);
         let map = run(
@@ -70,11 +72,13 @@ impl PpOcr {
             pixels,
             |shape, likely| {
                 let bytes = likely.iter().map(|likely| (likely * 255.0) as u8).collect();
-                let (rows, columns) = (shape[shape.len() - 2] as u32, shape[shape.len() - 1] as u32);
+                let rows = shape[shape.len() - 2] as u32;
+                let columns = shape[shape.len() - 1] as u32;
                 GrayImage::from_raw(columns, rows, bytes)
             },
         )?;
-        let (x_scale, y_scale) = (wide / map.width() as f32, high / map.height() as f32);
+        let x_scale = wide / map.width() as f32;
+        let y_scale = high / map.height() as f32;
         let in_picture = |corners: Corners| corners.map(|(x, y)| (x * x_scale, y * y_scale));
         Ok(regions::find(&map).into_iter().map(in_picture).collect())
     }
@@ -85,18 +89,20 @@ impl PpOcr {
         let [one, two, three, four] = *corners;
         let (long, high) = size(corners);
         let is_upright = high >= long * UPRIGHT_FROM;
-        let (first, second) = match is_upright {
-            true => ([four, one, two, three], [two, three, four, one]),
-            false => (*corners, [three, four, one, two]),
+        let (first, second) = if is_upright {
+            ([four, one, two, three], [two, three, four, one])
+        } else {
+            (*corners, [three, four, one, two])
         };
         let read_first = self.read_lying(picture, &first)?;
         if !is_upright && read_first.1 >= SURE_FROM {
             return Ok((first, read_first));
         }
         let read_second = self.read_lying(picture, &second)?;
-        Ok(match read_first.1 >= read_second.1 {
-            true => (first, read_first),
-            false => (second, read_second),
+        Ok(if read_first.1 >= read_second.1 {
+            (first, read_first)
+        } else {
+            (second, read_second)
         })
     }
 
@@ -129,7 +135,8 @@ fn alphabet(letters: &Session) -> Option<Vec<String>> {
 /// The likeliest letter of each step; the same one again is a second letter only after "no letter" (CTC).
 fn spell(alphabet: &[String], likely: &[f32]) -> Read {
     let mut text = String::new();
-    let (mut sum, mut letters) = (0.0, 0);
+    let mut sum = 0.0;
+    let mut letters = 0;
     let mut before = 0;
     for step in likely.chunks_exact(alphabet.len()) {
         let best = step

@@ -82,7 +82,8 @@ fn grown(corners: &Corners, by: f32) -> Corners {
     );
     let signs = [(-1.0, -1.0), (1.0, -1.0), (1.0, 1.0), (-1.0, 1.0)];
     std::array::from_fn(|corner| {
-        let ((x, y), (right, lower)) = (corners[corner], signs[corner]);
+        let (x, y) = corners[corner];
+        let (right, lower) = signs[corner];
         (
             x + along.0 * right + down.0 * lower,
             y + along.1 * right + down.1 * lower,
@@ -99,10 +100,12 @@ fn mean_within(map: &GrayImage, corners: &Corners) -> f32 {
         (bottom_left.0 - origin.0) / height,
         (bottom_left.1 - origin.1) / height,
     );
-    let (mut sum, mut pixels) = (0_u64, 0_u64);
+    let mut sum = 0_u64;
+    let mut pixels = 0_u64;
     for row in 0..=height as u32 {
         for column in 0..=width as u32 {
-            let (column, row) = (column as f32, row as f32);
+            let column = column as f32;
+            let row = row as f32;
             let x = origin.0 + along.0 * column + down.0 * row;
             let y = origin.1 + along.1 * column + down.1 * row;
             if let Some(Luma([likely])) = map.get_pixel_checked(x as u32, y as u32) {
@@ -123,8 +126,10 @@ mod tests {
     fn bar(centre: (f32, f32), width: f32, height: f32, degrees: f32) -> GrayImage {
         let (sine, cosine) = degrees.to_radians().sin_cos();
         GrayImage::from_fn(400, 200, |x, y| {
-            let (x, y) = (x as f32 + 0.5 - centre.0, y as f32 + 0.5 - centre.1);
-            let (along, down) = (x * cosine + y * sine, y * cosine - x * sine);
+            let x = x as f32 + 0.5 - centre.0;
+            let y = y as f32 + 0.5 - centre.1;
+            let along = x * cosine + y * sine;
+            let down = y * cosine - x * sine;
             Luma([if along.abs() * 2.0 <= width && down.abs() * 2.0 <= height {
                 230
             } else {
@@ -144,7 +149,8 @@ mod tests {
                 (width - 315.0).abs() < 4.0 && (height - 25.0).abs() < 3.0,
                 "{width} {height}"
             );
-            let (left, right) = (found[0][0], found[0][1]);
+            let left = found[0][0];
+            let right = found[0][1];
             let slope = ((right.1 - left.1) / (right.0 - left.0)).atan().to_degrees();
             assert!((slope - degrees).abs() < 0.3, "{slope} for {degrees}");
         }

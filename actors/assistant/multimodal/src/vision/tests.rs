@@ -50,7 +50,8 @@ fn vision() -> Vision {
 
 /// Letters that are wrong, missing or too much.
 fn errors(right: &str, read: &str) -> usize {
-    let (right, read): (Vec<char>, Vec<char>) = (right.chars().collect(), read.chars().collect());
+    let right: Vec<char> = right.chars().collect();
+    let read: Vec<char> = read.chars().collect();
     let mut row: Vec<usize> = (0..=read.len()).collect();
     for (line, letter) in right.iter().enumerate() {
         let mut diagonal = std::mem::replace(&mut row[0], line + 1);

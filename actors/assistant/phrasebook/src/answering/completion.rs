@@ -86,7 +86,11 @@ fn changed(before: &Sentence, found: &Found<'_, Recipe>, ask: &Ask<'_>) -> Optio
         }
     };
     // A correction takes nothing back.
-    let made = ask.previous().filter(|_| *found.recipe == Recipe::Correction);
+    let made = if *found.recipe == Recipe::Correction {
+        ask.previous()
+    } else {
+        None
+    };
     let made = made
         .into_iter()
         .flat_map(|turn| &turn.calls)
@@ -104,7 +108,11 @@ fn changed(before: &Sentence, found: &Found<'_, Recipe>, ask: &Ask<'_>) -> Optio
 fn bare(phrase: &Sentence) -> (Option<&str>, Range<usize>) {
     let last = phrase.words.len().saturating_sub(1);
     let after = |rule, at| FORMS.longest(rule, phrase, at).filter(|end| *end <= last);
-    let preposition = after("preposition", 0).filter(|_| after("article", 0).is_none());
+    let preposition = if after("article", 0).is_none() {
+        after("preposition", 0)
+    } else {
+        None
+    };
     let start = preposition.unwrap_or(0);
     let start = after("article", start).unwrap_or(start);
     let is_closed = last > start && ["one", "ones", "'s"].contains(&phrase.words[last].lower.as_str());
@@ -139,7 +147,8 @@ fn kind_of(sentence: &Sentence, words: Range<usize>) -> Option<Kind> {
 
 /// The value of this kind in a question. Of several, the one behind the preposition; nothing if that does not decide.
 fn of_kind(question: &Sentence, kind: Kind, preposition: Option<&str>) -> Option<Range<usize>> {
-    let (mut values, mut at) = (Vec::new(), 0);
+    let mut values = Vec::new();
+    let mut at = 0;
     while at < question.words.len() {
         let mut ends = (at + 1..=question.words.len().min(at + VALUE_WORDS_MAX)).rev();
         let value = ends.find_map(|end| Some((kind_of(question, at..end)?, at..end)));
@@ -193,7 +202,8 @@ fn position(question: &Sentence, words: &str) -> Option<Range<usize>> {
 }
 
 fn replacing(sentence: &Sentence, words: Range<usize>, text: &str) -> String {
-    let (whole, replaced) = (sentence.span(0..sentence.words.len()), sentence.span(words));
+    let whole = sentence.span(0..sentence.words.len());
+    let replaced = sentence.span(words);
     format!(
         "{}{text}{}",
         &sentence.text[whole.start..replaced.start],

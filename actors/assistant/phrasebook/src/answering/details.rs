@@ -36,10 +36,8 @@ pub fn answer(ask: &Ask<'_>) -> Option<Outcome> {
 
 fn distance(today: Date, date: Date) -> Option<String> {
     let days = today.until(date).ok()?.get_days();
-    let (date, length) = (
-        date.strftime("%-d %B %Y"),
-        counted(days.unsigned_abs() as usize, "day"),
-    );
+    let date = date.strftime("%-d %B %Y");
+    let length = counted(days.unsigned_abs() as usize, "day");
     Some(match days {
         0 => format!("{date} is today."),
         1.. => format!("{date} is in {length}."),

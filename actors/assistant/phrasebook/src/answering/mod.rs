@@ -29,7 +29,8 @@ pub async fn answer(ask: &Ask<'_>, planner: &dyn Planner, has_model: bool) -> Ou
 }
 
 async fn of_several(ask: &Ask<'_>, planner: &dyn Planner) -> Option<Outcome> {
-    let (mut answers, mut memo): (Vec<_>, Memo) = (Vec::new(), ask.memo.clone());
+    let mut answers: Vec<_> = Vec::new();
+    let mut memo: Memo = ask.memo.clone();
     for question in several::questions(&ask.sentence) {
         let part = Ask {
             memo: &memo,

@@ -17,13 +17,17 @@ const WORDS_MIN: usize = 3;
 
 /// The questions of a message; none if it has only one, or if a later one depends on the first.
 pub fn questions(sentence: &Sentence) -> Vec<&str> {
-    let (mut questions, mut start, end) = (Vec::new(), 0, sentence.words.len());
+    let mut questions = Vec::new();
+    let mut start = 0;
+    let end = sentence.words.len();
     let is_request = |at| FORMS.longest("request", sentence, at).is_some();
     for at in 1..end {
         let next = FORMS
             .longest("joint", sentence, at)
             .filter(|next| is_request(*next) && next + WORDS_MIN <= end);
-        if let Some(next) = next.filter(|_| at >= start + WORDS_MIN) {
+        if at >= start + WORDS_MIN
+            && let Some(next) = next
+        {
             if (next..end).any(|at| FORMS.longest("dependent", sentence, at).is_some()) {
                 return Vec::new();
             }
@@ -62,7 +66,8 @@ pub async fn joined(parts: Vec<(&str, Option<Outcome>)>, memo: Memo, ask: &Ask<'
             Outcome::calls(calls.into_iter().flatten().collect()).noting(|own| own.question = memo.question),
         );
     }
-    let (mut all, mut texts) = (Ending::new(TurnStatus::Answered, String::new()), Vec::new());
+    let mut all = Ending::new(TurnStatus::Answered, String::new());
+    let mut texts = Vec::new();
     for (question, outcome) in parts {
         let text = match outcome.response {
             Response::Ended(ending)

@@ -48,7 +48,8 @@ impl Outcome {
 
     /// Calls, in this order and with one approval.
     pub fn calls(planned: Vec<PlannedCall>) -> Self {
-        let (said, refused) = (String::new(), Vec::new());
+        let said = String::new();
+        let refused = Vec::new();
         Self {
             response: Response::Calls {
                 said,

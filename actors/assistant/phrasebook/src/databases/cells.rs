@@ -38,7 +38,9 @@ pub type Cell = (String, String);
 
 impl<'d> Column<'d> {
     pub async fn read(place: Place<'d>, field: &'d Field) -> Result<Self, Miss> {
-        let (name, table, mut samples) = (quoted(&field.name), quoted(&place.0.name), Vec::new());
+        let name = quoted(&field.name);
+        let table = quoted(&place.0.name);
+        let mut samples = Vec::new();
         if field.parent.is_none() {
             let texts = format!("SELECT DISTINCT substr({name}, 1, 100) FROM {table} WHERE {name} <> ''");
             let sql = format!("{texts} LIMIT {SAMPLES_MAX}");
@@ -53,7 +55,8 @@ impl<'d> Column<'d> {
     }
 
     pub fn shape(&self) -> Shape {
-        let (field, first) = (self.field, self.samples.first().map_or("", String::as_str));
+        let field = self.field;
+        let first = self.samples.first().map_or("", String::as_str);
         let is_like = |role: &str| first.is_empty() && (self.plays(role) || plays(&field.declared, role));
         let is_day = first.get(..10).is_some_and(|day| day.parse::<Date>().is_ok());
         let are_bits = field.is_number() && self.samples.iter().all(|text| text == "0" || text == "1");
@@ -93,7 +96,8 @@ impl<'d> Column<'d> {
     }
 
     pub async fn cell(&self, words: &Sentence) -> Result<Cell, Miss> {
-        let (text, parents) = (words.written(0..words.words.len()), self.parents(words).await?);
+        let text = words.written(0..words.words.len());
+        let parents = self.parents(words).await?;
         let cell = match self.shape() {
             Shape::Parent if FORMS.is("nobody", words) => Some(("NULL".to_owned(), "none".to_owned())),
             Shape::Parent if !parents.is_empty() => {
@@ -109,7 +113,8 @@ impl<'d> Column<'d> {
             },
             _ => self.text(words).map(|text| (literal(&text), text)),
         };
-        let (text, column) = (escape_markdown(text), escape_markdown(&self.field.role()));
+        let text = escape_markdown(text);
+        let column = escape_markdown(&self.field.role());
         cell.ok_or(Miss::Unclear(match self.shape() {
             Shape::Parent => format!("I found no {column} “{text}”, so I changed nothing."),
             Shape::Text => format!("If all of “{text}” is the {column}, please put it in quotes."),
@@ -119,7 +124,8 @@ impl<'d> Column<'d> {
 
     /// The words as the text of a cell. A word that begins a condition or a further value is no part of it.
     pub fn text(&self, words: &Sentence) -> Option<String> {
-        let (count, text) = (words.words.len(), words.written(0..words.words.len()));
+        let count = words.words.len();
+        let text = words.written(0..words.words.len());
         let day = |end| values::moment(words.written(0..end), &words.now).filter(|day| day.period.is_none());
         let time = |start| {
             let start = FORMS.longest("at", words, start).unwrap_or(start);

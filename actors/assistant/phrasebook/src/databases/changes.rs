@@ -28,20 +28,22 @@ pub fn write(ask: &Ask<'_>, place: Place<'_>, sql: &str, does: &str, told: Strin
 
 /// Sets a column of a row, or else deletes the row.
 fn change(ask: &Ask<'_>, row: &Row<'_>, set: Option<(&Field, Cell)>) -> Reading {
-    let (name, fields) = (&row.0.0.name, &row.0.0.fields);
+    let name = &row.0.0.name;
+    let fields = &row.0.0.fields;
     let key = only(fields.iter().filter(|field| field.is_key)).map_or("rowid", |key| &key.name);
-    let (table, id) = (quoted(name), row.sql(key).ok_or(Miss::Unfit)?);
-    let (name, key, shown) = (escape_markdown(name), quoted(key), row.shown());
+    let table = quoted(name);
+    let id = row.sql(key).ok_or(Miss::Unfit)?;
+    let name = escape_markdown(name);
+    let key = quoted(key);
+    let shown = row.shown();
     let Some((field, (value, text))) = set else {
         let sql = format!("DELETE FROM {table} WHERE {key} = {id}");
         let told = format!("Deleted a row from the table {name}.");
         return write(ask, row.0, &sql, &format!("deletes the row with {shown}"), told);
     };
-    let (column, role, text) = (
-        quoted(&field.name),
-        escape_markdown(&field.role()),
-        escape_markdown(&text),
-    );
+    let column = quoted(&field.name);
+    let role = escape_markdown(&field.role());
+    let text = escape_markdown(&text);
     let sql = format!("UPDATE {table} SET {column} = {value} WHERE {key} = {id}");
     let told = format!("Set {role} to {text} in the row of {name} that had {shown}.");
     write(ask, row.0, &sql, &format!("changes the row with {shown}"), told)
@@ -63,7 +65,8 @@ pub async fn set(ask: &Ask<'_>, all: &[Place<'_>], words: &Sentence, name: &str,
 
 /// "Delete Ada's appointment". A word has to name the table.
 pub async fn delete(ask: &Ask<'_>, all: &[Place<'_>], words: &Sentence) -> Reading {
-    let (mut rows, nouns) = (Vec::new(), split(words.whole()));
+    let mut rows = Vec::new();
+    let nouns = split(words.whole());
     let is_named = |place: &&Place<'_>| nouns.iter().any(|noun| is_synonym(noun, &place.0.name));
     for place in all.iter().filter(is_named) {
         let found = rows::find(*place, words, false).await?;
@@ -89,7 +92,8 @@ fn value_for(column: &Column<'_>, state: &Sentence) -> Option<Cell> {
 
 /// "Tom has paid". Of several invoices, the one that is still open is meant.
 pub async fn mark(ask: &Ask<'_>, all: &[Place<'_>], words: &Sentence, state: &Sentence) -> Reading {
-    let (mut rows, word) = (Vec::new(), state.whole().to_lowercase());
+    let mut rows = Vec::new();
+    let word = state.whole().to_lowercase();
     let is_part = |part: &String| *part == word || plays(part, "aside");
     let is_own =
         |field: &&Field| split(&field.name).iter().all(is_part) && split(&field.name).contains(&word);

@@ -30,7 +30,11 @@ const WORDS_MAX: usize = 80;
 pub async fn answer(ask: &Ask<'_>) -> Option<Outcome> {
     let is_statement =
         FORMS.longest("no_value", &ask.sentence, 0).is_none() && !ask.sentence.text.contains('?');
-    let waiting = ask.memo.own::<String>(new_rows::WAITING).filter(|_| is_statement);
+    let waiting = if is_statement {
+        ask.memo.own::<String>(new_rows::WAITING)
+    } else {
+        None
+    };
     let completed = waiting.map(|message| ask.with(&format!("{message} {}", ask.sentence.whole())));
     let ask = completed.as_ref().unwrap_or(ask);
     let mut readings = FORMS.matching(&ask.sentence);

@@ -34,7 +34,8 @@ pub async fn add(ask: &Ask<'_>, place: Place<'_>, words: &Sentence) -> Reading {
         (Some((column @ None, _)), [name]) if leads(&name.name) => *column = Some(&name.name),
         (Some((column @ None, name)), [forename, surname]) if name.words.len() == 2 => {
             let second = (Some(&*surname.name), name.part(1..2));
-            (*column, *name) = (Some(&*forename.name), name.part(0..1));
+            *column = Some(&*forename.name);
+            *name = name.part(0..1);
             parts.push(second);
         }
         _ => {}
@@ -45,7 +46,8 @@ pub async fn add(ask: &Ask<'_>, place: Place<'_>, words: &Sentence) -> Reading {
 
 /// "Book Rex in for a vaccination on 4 May at 10:15".
 pub async fn book(ask: &Ask<'_>, places: &[Place<'_>], who: &Sentence, found: &Found<'_, Recipe>) -> Reading {
-    let (mut drafts, is_name) = (Vec::new(), who.whole().starts_with(char::is_uppercase));
+    let mut drafts = Vec::new();
+    let is_name = who.whole().starts_with(char::is_uppercase);
     for place in places.iter().filter(|place| plays(&place.0.name, "booking")) {
         let draft = Draft::of(*place).await?;
         let named = only(draft.free(|column| is_name && column.field.is_text() && column.plays("booked")));
@@ -53,7 +55,8 @@ pub async fn book(ask: &Ask<'_>, places: &[Place<'_>], who: &Sentence, found: &F
     }
     let (mut draft, at) = only(drafts).ok_or(Miss::Unfit)?;
     draft.put(vec![at], who).await?;
-    let (day, time) = (found.value("day").unwrap_or_default(), found.text("time"));
+    let day = found.value("day").unwrap_or_default();
+    let time = found.text("time");
     let are_one = draft.free(|column| column.shape() == Shape::DayWithTime && !column.plays("stamp"));
     let between = if are_one.is_empty() { ", at" } else { "" };
     let when = time.map_or(day.to_owned(), |time| format!("{day}{between} {time}"));
@@ -112,9 +115,13 @@ impl<'d> Draft<'d> {
             let field = cells::called(self.0, name)?;
             (!ends(end - 1) && !words.words[at].is_quoted).then_some((Some(&*field.name), end))
         };
-        let (mut parts, mut column, mut start, mut at) = (Vec::new(), None, 0, 0);
+        let mut parts = Vec::new();
+        let mut column = None;
+        let mut start = 0;
+        let mut at = 0;
         while at <= words.words.len() {
-            let (part, mut next) = (words.part(start..at), None);
+            let part = words.part(start..at);
+            let mut next = None;
             let is_amount = column.is_none() && cells::amount(&part).is_some();
             match cue(at, at + 2).or_else(|| cue(at, at + 1)) {
                 _ if ends(at) => start = at + 1,
@@ -126,7 +133,8 @@ impl<'d> Draft<'d> {
                 }
             }
             parts.extend((!part.words.is_empty()).then_some((column, part)));
-            (column, at) = (next, start);
+            column = next;
+            at = start;
         }
         parts
     }
@@ -150,7 +158,9 @@ impl<'d> Draft<'d> {
     }
 
     fn insert(self, ask: &Ask<'_>) -> Reading {
-        let (mut names, mut values, mut fields) = (Vec::new(), Vec::new(), Vec::new());
+        let mut names = Vec::new();
+        let mut values = Vec::new();
+        let mut fields = Vec::new();
         for (Column { field, .. }, cell) in self.1 {
             let is_needed = field.is_required || field.is_key;
             let is_counted = field.is_key && field.declared == "INTEGER";
@@ -165,9 +175,12 @@ impl<'d> Draft<'d> {
                 return Ok(Outcome::question(question).noting(|memo| memo.keep(WAITING, &message)));
             }
         }
-        let (table, names, values) = (&self.0.0.name, names.join(", "), values.join(", "));
+        let table = &self.0.0.name;
+        let names = names.join(", ");
+        let values = values.join(", ");
         let sql = format!("INSERT INTO {} ({names}) VALUES ({values})", quoted(table));
-        let (shown, table) = (rows::shown(fields.into_iter()), escape_markdown(table));
+        let shown = rows::shown(fields.into_iter());
+        let table = escape_markdown(table);
         let row = format!("a row with {shown} to the table {table}");
         write(ask, self.0, &sql, &format!("adds {row}"), format!("Added {row}."))
     }

@@ -37,13 +37,16 @@ impl Row<'_> {
 
 /// The rows with all words. If `is_by_name`, a word has to name the table or be in the row's own name: an owner is not his dog.
 pub async fn find<'d>(place: Place<'d>, words: &Sentence, is_by_name: bool) -> Result<Vec<Row<'d>>, Miss> {
-    let (relation, (_, table)) = (place.0, joined(place.1, place.0, &Asked::default(), &Hits::new()));
+    let relation = place.0;
+    let (_, table) = joined(place.1, place.0, &Asked::default(), &Hits::new());
     let is_meant =
         |at: &usize| !words.words[*at].is_punctuation() && FORMS.longest("between", words, *at).is_none();
     let meant = (0..words.words.len()).filter(is_meant);
     let meant = meant.map(|at| words.words[at].lower.as_str());
     let (named, wanted): (Vec<_>, Vec<_>) = meant.partition(|word| is_synonym(word, &relation.name));
-    let (mut texts, mut name, label) = ("''".to_owned(), "''".to_owned(), relation.label());
+    let mut texts = "''".to_owned();
+    let mut name = "''".to_owned();
+    let label = relation.label();
     for column in table.columns.iter().filter(|column| column.kind == Kind::Text) {
         let cell = format!(" || {}", padded(&column.sql()));
         if label.is_empty() || label.iter().any(|field| field.name == column.name) {

@@ -37,7 +37,8 @@ fn hours_and_minutes(minutes: i64) -> String {
 }
 
 pub fn hours(found: &Found<'_, Recipe>) -> Option<Outcome> {
-    let (from, to) = (found.value("from")?, found.value("to")?);
+    let from = found.value("from")?;
+    let to = found.value("to")?;
     let minutes = from
         .parse::<Time>()
         .ok()?
@@ -60,11 +61,9 @@ pub fn hours(found: &Found<'_, Recipe>) -> Option<Outcome> {
 pub fn difference(found: &Found<'_, Recipe>, there: &Zoned) -> Option<Outcome> {
     let other = there.in_tz(found.value("other")?).ok()?;
     let minutes = there.offset().duration_since(other.offset()).as_mins();
-    let (first, second, by) = (
-        name(found, "place")?,
-        name(found, "other")?,
-        hours_and_minutes(minutes.abs()),
-    );
+    let first = name(found, "place")?;
+    let second = name(found, "other")?;
+    let by = hours_and_minutes(minutes.abs());
     Some(Outcome::said(match minutes {
         0 => format!("{first} and {second} have the same time now."),
         1.. => format!("{first} is {by} ahead of {second} now."),
@@ -105,11 +104,9 @@ pub fn change(found: &Found<'_, Recipe>, there: &Zoned) -> Option<Outcome> {
 }
 
 pub fn zone(found: &Found<'_, Recipe>, there: &Zoned) -> Option<Outcome> {
-    let (place, zone, offset) = (
-        name(found, "place")?,
-        found.value("place")?,
-        there.strftime("UTC%:z"),
-    );
+    let place = name(found, "place")?;
+    let zone = found.value("place")?;
+    let offset = there.strftime("UTC%:z");
     // Many zones have only digits for a short name.
     let short =
         Some(there.strftime("%Z, ").to_string()).filter(|short| short.starts_with(char::is_alphabetic));

@@ -62,9 +62,10 @@ impl Question<'_> {
 
     fn date(&self) -> Option<Outcome> {
         let date = self.day("day", self.now.date(), self.looks_back)?;
-        let (opening, zone) = match date == self.now.date() {
-            true => ("Today is", self.now.strftime(" (%:Q)").to_string()),
-            false => ("That is", String::new()),
+        let (opening, zone) = if date == self.now.date() {
+            ("Today is", self.now.strftime(" (%:Q)").to_string())
+        } else {
+            ("That is", String::new())
         };
         let place = clocks::name(self.found, "place").map_or(zone, |place| format!(" in {place}"));
         let remark = self.found.text("day").map_or("", holidays::elsewhere);
@@ -76,14 +77,14 @@ impl Question<'_> {
         let today = self.now.date();
         let from = self.day("from", today, self.looks_back)?;
         let to = self.day("to", from, false)?;
-        let (first, last) = (from.min(to), from.max(to));
-        let (days, unit) = (
-            i64::from(first.until(last).ok()?.get_days()),
-            self.found.value("unit"),
-        );
+        let first = from.min(to);
+        let last = from.max(to);
+        let days = i64::from(first.until(last).ok()?.get_days());
+        let unit = self.found.value("unit");
         let told = |largest| {
             let span = first.until((largest, last)).ok()?;
-            let (years, months) = (span.get_years().into(), span.get_months().into());
+            let years = span.get_years().into();
+            let months = span.get_months().into();
             Some(length(&[
                 (years, "year"),
                 (months, "month"),
@@ -134,7 +135,8 @@ impl Question<'_> {
             )));
         }
         // Without its year, a birthday says nothing about the age.
-        let (born, next) = (self.day("from", today, true)?, self.day("from", today, false)?);
+        let born = self.day("from", today, true)?;
+        let next = self.day("from", today, false)?;
         (born == next && born < today).then_some(())?;
         let age = length(&[(born.until((Unit::Year, today)).ok()?.get_years().into(), "year")]);
         let text = format!("{age} old, born on {}.", in_words(born));

@@ -228,7 +228,9 @@ fn advent_sunday(name: &str, year: i16) -> Option<Date> {
 /// Easter Sunday in the Gregorian calendar, by the algorithm of Meeus, Jones and Butcher.
 fn easter(year: i16) -> Option<Date> {
     let y = i32::from(year);
-    let (a, b, c) = (y % 19, y / 100, y % 100);
+    let a = y % 19;
+    let b = y / 100;
+    let c = y % 100;
     let d = (19 * a + b - b / 4 - (b - (b + 8) / 25 + 1) / 3 + 15) % 30;
     let e = (32 + 2 * (b % 4) + 2 * (c / 4) - d - c % 4) % 7;
     let f = d + e - 7 * ((a + 11 * d + 22 * e) / 451) + 114;

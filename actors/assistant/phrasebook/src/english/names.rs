@@ -34,9 +34,10 @@ pub fn in_question(question: &str) -> Vec<Range<usize>> {
         let name = question.get(word.span.clone())?.split(['\'', '’']).next()?;
         let lower = name.to_lowercase();
         let is_capital = at > 0 && name.starts_with(char::is_uppercase);
-        let letters_min = match is_capital {
-            true => CAPITAL_LETTERS_MIN,
-            false => SMALL_LETTERS_MIN,
+        let letters_min = if is_capital {
+            CAPITAL_LETTERS_MIN
+        } else {
+            SMALL_LETTERS_MIN
         };
         let may_be_name = name.chars().count() >= letters_min
             && name.chars().all(char::is_alphabetic)
@@ -65,7 +66,8 @@ pub fn respelled<'t>(
             known.insert(word);
         }
     }
-    let (mut text, mut notes) = (question.to_owned(), Vec::new());
+    let mut text = question.to_owned();
+    let mut notes = Vec::new();
     // From the end, so that the places before stay.
     for span in names.iter().rev() {
         let asked = question.get(span.clone())?;
@@ -86,7 +88,8 @@ pub fn respelled<'t>(
 
 /// The only name that is nearest to a misspelled one, and in how many letters they differ.
 fn nearest<'t>(asked: &str, known: &HashSet<&'t str>) -> Option<(usize, &'t str)> {
-    let (plain, is_capital) = (without_accents(asked), asked.starts_with(char::is_uppercase));
+    let plain = without_accents(asked);
+    let is_capital = asked.starts_with(char::is_uppercase);
     let slips_of = |said: &&'t str| Some((slips(&plain, &without_accents(said), is_capital)?, *said));
     let mut near: Vec<(usize, &str)> = known.iter().filter_map(slips_of).collect();
     near.sort_unstable();

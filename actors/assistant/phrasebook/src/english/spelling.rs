@@ -44,7 +44,9 @@ pub fn corrected(question: &str, is_known: impl Fn(&str) -> bool) -> Cow<'_, str
         return Cow::Borrowed(question);
     }
     let mut text = String::new();
-    let (mut copied, mut is_quoted, mut before) = (0, false, "");
+    let mut copied = 0;
+    let mut is_quoted = false;
+    let mut before = "";
     for (begin, token) in tokens(question) {
         // "New" also starts the names of cities.
         if before.ends_with(':')
@@ -59,10 +61,10 @@ pub fn corrected(question: &str, is_known: impl Fn(&str) -> bool) -> Cow<'_, str
         before = token;
         let word = token.trim_end_matches(['?', '!', ',', '.', ';', ':']);
         let is_plain = quotes == 0 && !was_quoted && word.chars().all(|c| c.is_alphanumeric() || c == '\'');
-        let Some(corrected) = Some(word)
-            .filter(|_| is_plain)
-            .and_then(|word| correction(word, may_be_city, &is_known))
-        else {
+        if !is_plain {
+            continue;
+        }
+        let Some(corrected) = Some(word).and_then(|word| correction(word, may_be_city, &is_known)) else {
             continue;
         };
         text.push_str(&question[copied..begin]);
@@ -100,12 +102,16 @@ fn correction(word: &str, may_be_city: bool, is_known: &impl Fn(&str) -> bool) -
         return None;
     }
     let near = |known: &'static str| known.split_whitespace().find(|known| is_slip(&lower, known));
-    if let Some(city) = near(&WORDS.cities).filter(|_| may_be_city) {
+    if may_be_city && let Some(city) = near(&WORDS.cities) {
         let mut letters = city.chars();
         let first = letters.next().map(|first| first.to_ascii_uppercase());
         return Some(first.into_iter().chain(letters).collect());
     }
-    near(&WORDS.everyday).filter(|_| !is_name).map(str::to_owned)
+    if !is_name {
+        near(&WORDS.everyday).map(str::to_owned)
+    } else {
+        None
+    }
 }
 
 /// Whether a word is another one with a letter missing, added, or swapped with its neighbour.

@@ -64,10 +64,12 @@ fn below<'a>(request: &Request<'a>) -> Tried<Vec<&'a File>> {
 }
 
 pub async fn list(request: &Request<'_>) -> Tried {
-    let (mut files, is_tree) = (below(request)?, request.does(Action::Tree));
-    let (start, confidence) = match request.listing.is_complete() {
-        true => ("I found", 1.0),
-        false => ("I could not look into all folders. In the others, I found", 0.6),
+    let mut files = below(request)?;
+    let is_tree = request.does(Action::Tree);
+    let (start, confidence) = if request.listing.is_complete() {
+        ("I found", 1.0)
+    } else {
+        ("I could not look into all folders. In the others, I found", 0.6)
     };
     let outcome = match request.folder()? {
         Some(folder) if !is_tree && !request.has("type") => return show_folder(request, &folder).await,

@@ -41,9 +41,10 @@ pub fn lines(text: &str) -> impl Iterator<Item = (usize, &str)> {
 fn entry((start, line): (usize, &str)) -> Option<Entry<'_>> {
     let mut rest = line.trim_start();
     let unnumbered = rest.trim_start_matches(|letter: char| letter.is_ascii_digit());
-    let bullet = match unnumbered == rest {
-        true => rest.strip_prefix(['-', '*', '+', '•']),
-        false => unnumbered.strip_prefix(['.', ')']),
+    let bullet = if unnumbered == rest {
+        rest.strip_prefix(['-', '*', '+', '•'])
+    } else {
+        unnumbered.strip_prefix(['.', ')'])
     };
     rest = bullet
         .filter(|rest| rest.starts_with(' '))
@@ -53,7 +54,8 @@ fn entry((start, line): (usize, &str)) -> Option<Entry<'_>> {
         .iter()
         .find_map(|mark| rest.strip_prefix(*mark));
     rest = checkbox.unwrap_or(rest).trim_start();
-    let (mark, words) = (&line[..line.len() - rest.len()], rest.trim_end());
+    let mark = &line[..line.len() - rest.len()];
+    let words = rest.trim_end();
     let is_heading = mark.trim().is_empty() && (words.starts_with('#') || words.ends_with(':'));
     (words.contains(char::is_alphanumeric) && !is_heading).then(|| Entry {
         line: start..start + line.len(),
@@ -67,7 +69,8 @@ fn entry((start, line): (usize, &str)) -> Option<Entry<'_>> {
 pub fn entries<'t>(text: &'t str, name: &str) -> Vec<Entry<'t>> {
     let mut entries: Vec<_> = lines(text).filter_map(entry).collect();
     let marked = entries.iter().filter(|entry| entry.has_bullet()).count();
-    let (has_bullets, title) = (marked * 2 >= entries.len(), name_terms(name));
+    let has_bullets = marked * 2 >= entries.len();
+    let title = name_terms(name);
     entries.retain(|entry| entry.has_bullet() || (!has_bullets && entry.terms != title));
     entries
 }
@@ -78,15 +81,17 @@ pub fn with_added(text: &str, after: Option<&Entry<'_>>, added: &[&str]) -> Stri
     let (before, rest) = text.split_at(after.map_or(text.len(), |entry| entry.line.end));
     let mark = |count| after.map(|entry| entry.next_mark(count)).unwrap_or_default();
     let lines: Vec<_> = (1..).zip(added).map(|(at, words)| mark(at) + *words).collect();
-    match before.ends_with('\n') || before.trim_start_matches('\u{feff}').is_empty() {
-        true => format!("{before}{}{line_end}{rest}", lines.join(line_end)),
-        false => format!("{before}{line_end}{}", lines.join(line_end)),
+    if before.ends_with('\n') || before.trim_start_matches('\u{feff}').is_empty() {
+        format!("{before}{}{line_end}{rest}", lines.join(line_end))
+    } else {
+        format!("{before}{line_end}{}", lines.join(line_end))
     }
 }
 
 /// The text with `new` in some places, which are equal or apart.
 pub fn spliced(text: &str, places: impl IntoIterator<Item = Range<usize>>, new: &str) -> String {
-    let (mut changed, mut places) = (text.to_owned(), Vec::from_iter(places));
+    let mut changed = text.to_owned();
+    let mut places = Vec::from_iter(places);
     places.sort_by_key(|place| place.start);
     places.dedup();
     for place in places.into_iter().rev() {
@@ -101,10 +106,12 @@ pub fn spliced(text: &str, places: impl IntoIterator<Item = Range<usize>>, new: 
 /// The only place where a text has these words, in any case: "4" is neither in "45" nor in "4.50".
 pub fn only_place(text: &str, words: &str) -> Option<Range<usize>> {
     fn ends(mut beside: impl Iterator<Item = char>) -> bool {
-        let (next, second) = (beside.next().unwrap_or(' '), beside.next().unwrap_or(' '));
+        let next = beside.next().unwrap_or(' ');
+        let second = beside.next().unwrap_or(' ');
         next.is_whitespace() || !(next.is_alphanumeric() || second.is_alphanumeric())
     }
-    let (lower, wanted) = (text.to_ascii_lowercase(), words.to_ascii_lowercase());
+    let lower = text.to_ascii_lowercase();
+    let wanted = words.to_ascii_lowercase();
     let places = lower.match_indices(&wanted).map(|(at, _)| at..at + words.len());
     only(places.filter(|at| ends(text[..at.start].chars().rev()) && ends(text[at.end..].chars())))
 }

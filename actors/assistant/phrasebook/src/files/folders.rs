@@ -186,7 +186,8 @@ pub fn best<T, Rank: Ord>(all: impl IntoIterator<Item = T>, rank: impl Fn(&T) ->
 
 /// How many other words a name has, if it has a wanted term and its whole path has all.
 pub fn other_words(wanted: &[String], path: &str, name: &str) -> Option<usize> {
-    let (all, own) = (name_terms(path), name_terms(name));
+    let all = name_terms(path);
+    let own = name_terms(name);
     let others = own.iter().filter(|term| !wanted.contains(term)).count();
     (others < own.len() && wanted.iter().all(|term| all.contains(term))).then_some(others)
 }
@@ -216,7 +217,8 @@ pub async fn list(tools: &Tools<'_>) -> Listing {
             }
         }
     }
-    let (mut level, mut room) = (listing.roots.clone(), FOLDERS_MAX);
+    let mut level = listing.roots.clone();
+    let mut room = FOLDERS_MAX;
     while !level.is_empty() {
         listing.is_cut |= level.len() > room;
         level.truncate(room);
@@ -268,9 +270,10 @@ pub async fn entries(tools: &Tools<'_>, folder: &File) -> Result<(Vec<File>, Rea
     let read = ask(tools, Ability::ListFolder, folder).await?;
     let is_marked = read.text().contains("[FILE]") || read.text().contains("[DIR]");
     let entry = |line: &str| {
-        let (mark, name) = match is_marked {
-            true => line.split_once("] ")?,
-            false => ("", line),
+        let (mark, name) = if is_marked {
+            line.split_once("] ")?
+        } else {
+            ("", line)
         };
         let mut file = folder.child(own_name(without_address(name)));
         file.is_folder = mark.ends_with("DIR") || name.ends_with('/');
@@ -291,7 +294,8 @@ pub async fn ask(tools: &Tools<'_>, ability: Ability, file: &File) -> Result<Rea
 }
 
 pub async fn read(tools: &Tools<'_>, file: &File) -> Result<Text, Unread> {
-    let (read, file) = (ask(tools, Ability::ReadFile, file).await?, file.clone());
+    let read = ask(tools, Ability::ReadFile, file).await?;
+    let file = file.clone();
     Ok(Text { file, read })
 }
 
@@ -320,7 +324,11 @@ pub fn write(tools: &Tools<'_>, file: &File, text: &str) -> Option<PlannedCall> 
 pub fn change(tools: &Tools<'_>, old: &Text, new: &str) -> Option<PlannedCall> {
     // A file that is not in UTF-8 would lose letters, and tools that edit turn CRLF into LF.
     (!old.text().contains(['\u{fffd}', '\0'])).then_some(())?;
-    let difference = difference(old.text(), new).filter(|_| !new.contains('\r'));
+    let difference = if !new.contains('\r') {
+        difference(old.text(), new)
+    } else {
+        None
+    };
     let edits = difference.map(|(old, new)| json!([{"oldText": old, "newText": new}]));
     let values = edits.map(|edits| [(PATH, json!(old.file.path)), (EDITS, edits)]);
     let edit = values.and_then(|values| planned(tools, &old.file, Ability::EditFile, &values));
@@ -339,8 +347,10 @@ fn difference<'t>(old: &'t str, new: &'t str) -> Option<(&'t str, &'t str)> {
     let after: Vec<_> = after.map_while(shared).collect();
     let kept = |lines: &[usize], around: usize| lines.iter().rev().skip(around).sum::<usize>();
     [0, 1, 2, 8, usize::MAX].into_iter().find_map(|around| {
-        let (start, end) = (kept(&before, around), kept(&after, around));
-        let (from, to) = (&old[start..old.len() - end], &new[start..new.len() - end]);
+        let start = kept(&before, around);
+        let end = kept(&after, around);
+        let from = &old[start..old.len() - end];
+        let to = &new[start..new.len() - end];
         (!from.trim().is_empty() && old.find(from) == old.rfind(from)).then_some((from, to))
     })
 }

@@ -20,7 +20,8 @@ struct List<'a> {
 }
 
 pub async fn answer(request: &Request<'_>) -> Tried {
-    let (recipe, items) = (request.found.recipe, items(request, "item")?);
+    let recipe = request.found.recipe;
+    let items = items(request, "item")?;
     let mut files = candidates(request)?;
     files.retain(File::is_prose);
     let (texts, unread) = folders::texts(request.ask.tools, &Vec::from_iter(&files)).await;
@@ -60,7 +61,8 @@ fn is_named_like_list(request: &Request<'_>, file: &File) -> bool {
 
 /// The files that may be meant.
 fn candidates(request: &Request<'_>) -> Tried<Vec<File>> {
-    let (recipe, listing) = (request.found.recipe, request.listing);
+    let recipe = request.found.recipe;
+    let listing = request.listing;
     let has_tasks = request.ask.tools.first(Ability::ListTasks).is_some();
     fits(!has_tasks || recipe.list.as_deref() != Some("todo"))?;
     let Some(name) = request.found.text("list").or(recipe.list.as_deref()) else {
@@ -71,9 +73,11 @@ fn candidates(request: &Request<'_>) -> Tried<Vec<File>> {
         return fits(!has_tasks).map(|()| lists.cloned().collect());
     };
     let words = request.words(name);
-    let others = LISTS
-        .entry("names", &words, 0)
-        .filter(|_| LISTS.is("names", &words));
+    let others = if LISTS.is("names", &words) {
+        LISTS.entry("names", &words, 0)
+    } else {
+        None
+    };
     fits(others.is_some() || !contains(&LISTS, "between", &words))?;
     for name in [name].into_iter().chain(others.unwrap_or_default().0.split(' ')) {
         let mut files = listing.called(name);
@@ -91,9 +95,13 @@ fn items(request: &Request<'_>, slot: &str) -> Tried<Vec<String>> {
     if !request.has(slot) {
         return Ok(Vec::new());
     }
-    let (all, mut parts, mut start) = (request.literal(slot)?, Vec::new(), 0);
+    let all = request.literal(slot)?;
+    let mut parts = Vec::new();
+    let mut start = 0;
     for at in 0..all.words.len() {
-        if let Some(end) = LISTS.longest("separator", &all, at).filter(|_| at >= start) {
+        if at >= start
+            && let Some(end) = LISTS.longest("separator", &all, at)
+        {
             parts.push(all.part(start..at));
             start = end;
         }
@@ -162,7 +170,9 @@ impl<'a> List<'a> {
                 && !contains(&LISTS, "separator", &words)
         };
         let entry = |item: &String| {
-            let ((found, is_same), item, file) = (self.matching(item), quoted(item), self.file);
+            let (found, is_same) = self.matching(item);
+            let item = quoted(item);
+            let file = self.file;
             let reason = match found.as_slice() {
                 [] => format!("{item} is not in {file}"),
                 [first, rest @ ..] if is_same || (rest.is_empty() && is_whole(first)) => return Ok(*first),
@@ -206,7 +216,9 @@ impl<'a> List<'a> {
     }
 
     fn has(&self, item: &str) -> String {
-        let (terms, (found, is_same), file) = (name_terms(item), self.matching(item), self.file);
+        let terms = name_terms(item);
+        let (found, is_same) = self.matching(item);
+        let file = self.file;
         let mut near = Vec::from_iter(&self.entries);
         near.retain(|entry| entry.terms.iter().any(|term| terms.contains(term)));
         match found.first() {
@@ -219,11 +231,9 @@ impl<'a> List<'a> {
     }
 
     fn add(&self, items: &[String]) -> Tried {
-        let (text, file, mut new) = (
-            self.text.text(),
-            self.file,
-            Vec::from_iter(items.iter().map(String::as_str)),
-        );
+        let text = self.text.text();
+        let file = self.file;
+        let mut new = Vec::from_iter(items.iter().map(String::as_str));
         // Ticked entries may have a section of their own.
         let open = self.entries.iter().rfind(|entry| !entry.is_done());
         let heading = open.and_then(|open| Some(open.line.start + text[open.line.start..].find("\n#")?));
@@ -234,7 +244,8 @@ impl<'a> List<'a> {
         if self.is_called_list() || last.is_some_and(Entry::has_bullet) {
             new.retain(|item| !matches!(self.matching(item), (found, true) if !found[0].is_done()));
         } else if items.len() == 1 || !self.is_list() {
-            (new, last) = (vec![self.request.dictated("item")?], None);
+            new = vec![self.request.dictated("item")?];
+            last = None;
         }
         if new.is_empty() {
             let items = enumerated(items.iter().map(String::as_str));
@@ -246,7 +257,9 @@ impl<'a> List<'a> {
     }
 
     fn remove(&self, entries: &[&Entry<'_>]) -> Tried {
-        let (text, file, names) = (self.text.text(), self.file, names(entries));
+        let text = self.text.text();
+        let file = self.file;
+        let names = names(entries);
         let checkbox = |entry: &&Entry<'_>| entry.mark.find('[').map(|at| entry.line.start + at + 1);
         let boxes: Option<Vec<_>> = entries.iter().map(checkbox).collect();
         let Some(boxes) = boxes.filter(|_| self.request.does(Action::Tick)) else {
@@ -264,7 +277,9 @@ impl<'a> List<'a> {
     }
 
     fn swap(&self, old: &[String]) -> Tried {
-        let (text, file, new) = (self.text.text(), self.file, items(self.request, "new")?.concat());
+        let text = self.text.text();
+        let file = self.file;
+        let new = items(self.request, "new")?.concat();
         let place = match self.meant(old).as_deref() {
             // "2 l milk" keeps its amount.
             Ok([entry]) => {

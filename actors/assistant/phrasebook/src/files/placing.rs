@@ -28,7 +28,8 @@ async fn exists(request: &Request<'_>, file: &File) -> Tried<bool> {
 }
 
 pub async fn create(request: &Request<'_>) -> Tried {
-    let (tools, name) = (request.ask.tools, request.found.text("new").unwrap_or_default());
+    let tools = request.ask.tools;
+    let name = request.found.text("new").unwrap_or_default();
     let text = request
         .has("text")
         .then(|| request.dictated("text"))

@@ -37,7 +37,7 @@ pub async fn read(request: &Request<'_>) -> Tried {
     };
     let fields: Vec<_> = found.iter().map(field).collect();
     let (_, first) = fields.first().ok_or(Stop::Unfit)?;
-    let amount = number(first).filter(|_| fields.len() == 1);
+    let amount = if fields.len() == 1 { number(first) } else { None };
     let lines = fields.iter().map(|(keys, value)| format!("{keys}: {value}"));
     let answer = format!(
         "{file} has:\n{}",
@@ -48,7 +48,8 @@ pub async fn read(request: &Request<'_>) -> Tried {
 
 /// "Password: green-hill" and "The password is green-hill.", with the name of the file and the heading as their sections.
 fn labelled(request: &Request<'_>, text: &Text) -> Vec<Setting> {
-    let (mut heading, mut found) = ("", Vec::new());
+    let mut heading = "";
+    let mut found = Vec::new();
     for (start, line) in lines(text.text()).filter(|(_, line)| line.len() <= LINE_BYTES_MAX) {
         let line = line.trim_end();
         let by_verb = || {
@@ -74,15 +75,23 @@ fn labelled(request: &Request<'_>, text: &Text) -> Vec<Setting> {
 }
 
 pub async fn change(request: &Request<'_>) -> Tried {
-    let (key, named) = (request.literal("key")?, request.file()?);
-    let (wanted, key) = (name_terms(key.whole()), escape_markdown(key.whole()));
+    let key = request.literal("key")?;
+    let named = request.file()?;
+    let wanted = name_terms(key.whole());
+    let key = escape_markdown(key.whole());
     let value = request.found.text("value").unwrap_or_default();
     let words = request.words(value);
-    let truth = FILES.entry("truth", &words, 0).filter(|_| words.words.len() == 1);
+    let truth = if words.words.len() == 1 {
+        FILES.entry("truth", &words, 0)
+    } else {
+        None
+    };
     fits(truth.is_some() || request.dictated("value").is_ok())?;
     let format = named.as_ref().and_then(|file| Format::of(&file.extension()));
     let mut files = Vec::from_iter(&named);
-    files.extend(request.listing.files().filter(|_| named.is_none()));
+    if named.is_none() {
+        files.extend(request.listing.files());
+    }
     files.retain(|file| format.is_some() || file.is_prose());
     let (texts, unread) = folders::texts(request.ask.tools, &files).await;
     unread.filter(|_| named.is_some()).map_or(Ok(()), Err)?;
@@ -111,7 +120,9 @@ pub async fn change(request: &Request<'_>) -> Tried {
         Some(format) => format.changed(text.text(), setting, value, truth.map(|(truth, _)| truth)),
         None => Some(spliced(text.text(), [setting.place.clone()], value)),
     };
-    let (old, value, file) = (quoted(value_of(text, setting)), quoted(value), &text.file);
+    let old = quoted(value_of(text, setting));
+    let value = quoted(value);
+    let file = &text.file;
     match new.ok_or_else(|| unchanged(format!("{value} is not of the same type as {old}")))? {
         new if new == text.text() => Ok(answered(format!("{file} already has {value}."), file, &text.read)),
         new => request.change(

@@ -53,11 +53,9 @@ impl Format {
     /// The text with another value of the same type; nothing if anything else would change. `truth` is the value as `true` or `false`.
     pub fn changed(self, text: &str, setting: &Setting, value: &str, truth: Option<&str>) -> Option<String> {
         let Setting { keys, place } = setting;
-        let (old, bare, escaped) = (
-            text.get(place.clone())?,
-            value.to_owned(),
-            Value::from(value).to_string(),
-        );
+        let old = text.get(place.clone())?;
+        let bare = value.to_owned();
+        let escaped = Value::from(value).to_string();
         let ways = match old.chars().next() {
             Some('"') if self != Self::Ini => vec![escaped],
             Some(quote @ ('"' | '\'')) => vec![format!("{quote}{value}{quote}"), escaped],
@@ -130,32 +128,40 @@ fn of_toml(item: &Item, keys: Vec<String>) -> Vec<Setting> {
 /// Lines of the form `key: value` in YAML, or `key = value` below `[section]`.
 fn by_line(text: &str, is_yaml: bool) -> Vec<Setting> {
     // The keys above, each with its indent. A key with a value has text below it, and no keys.
-    let (mut found, mut above) = (Vec::new(), Vec::<(usize, &str, bool)>::new());
+    let mut found = Vec::new();
+    let mut above = Vec::<(usize, &str, bool)>::new();
     for (start, line) in lines(text) {
         let line = line.trim_end();
         let rest = line.trim_start_matches([' ', '\t', '-']);
-        if let Some(section) = rest.strip_prefix('[').filter(|_| !is_yaml) {
+        if !is_yaml && let Some(section) = rest.strip_prefix('[') {
             above = vec![(0, section.split(']').next().unwrap_or(section), false)];
             continue;
         }
-        let parts = match is_yaml {
-            true => rest.split_once(": ").or(rest.strip_suffix(':').zip(Some(""))),
-            false => rest.split_once(['=', ':']),
+        let parts = if is_yaml {
+            rest.split_once(": ").or(rest.strip_suffix(':').zip(Some("")))
+        } else {
+            rest.split_once(['=', ':'])
         };
-        let Some((key, value)) = parts.filter(|_| !rest.starts_with(['#', ';'])) else {
+        let Some((key, value)) = parts else {
             continue;
         };
-        let (indent, key) = (line.len() - rest.len(), key.trim().trim_matches(['"', '\'']));
+        if rest.starts_with(['#', ';']) {
+            continue;
+        }
+        let indent = line.len() - rest.len();
+        let key = key.trim().trim_matches(['"', '\'']);
         let closed = |quote| Some(value.trim_start().strip_prefix(quote)?.find(quote)? + value.find(quote)?);
         let closed = closed('"').or(closed('\'')).unwrap_or(0);
         let signs = value.match_indices(|sign| sign == '#' || (sign == ';' && !is_yaml));
         let is_comment = |at: &usize| *at > closed && value[..*at].ends_with([' ', '\t']);
         let end = signs.map(|(at, _)| at).find(is_comment).unwrap_or(value.len());
-        let (at, bare) = (start + line.len() - value.trim_start().len(), value[..end].trim());
+        let at = start + line.len() - value.trim_start().len();
+        let bare = value[..end].trim();
         above.retain(|(outer, ..)| !is_yaml || *outer < indent);
         if above.iter().all(|(.., has_value)| !has_value) {
             let keys = above.iter().map(|(_, key, _)| *key).chain([key]);
-            let (keys, place) = (keys.map(str::to_owned).collect(), at..at + bare.len());
+            let keys = keys.map(str::to_owned).collect();
+            let place = at..at + bare.len();
             let has_value = !bare.is_empty() && !bare.starts_with(['&', '#']);
             above.extend(is_yaml.then_some((indent, key, has_value)));
             let is_scalar = !is_yaml || (has_value && !bare.starts_with(['|', '>', '*']));

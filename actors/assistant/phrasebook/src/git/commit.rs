@@ -36,7 +36,8 @@ pub async fn answer(repository: &Repository<'_>, found: &Found<'_>) -> Option<Ou
             "I cannot stage these files. Please stage them first.",
         ));
     }
-    let (files, message) = (json!(files), json!(found.text("message")?));
+    let files = json!(files);
+    let message = json!(found.text("message")?);
     let mut calls = vec![repository.call(Ability::CommitChanges, &[(MESSAGE, message)])?];
     if files != json!([]) {
         calls.insert(0, repository.call(Ability::StageFiles, &[(FILES, files)])?);

@@ -24,7 +24,9 @@ fn field<'l>(entry: &'l str, name: &str) -> &'l str {
 }
 
 pub async fn answer(repository: &Repository<'_>, found: &Found<'_>) -> Option<Outcome> {
-    let (ask, file, person) = (repository.ask, found.text("file"), found.text("person"));
+    let ask = repository.ask;
+    let file = found.text("file");
+    let person = found.text("person");
     let now = &ask.sentence.now;
     ask.tools.at(repository.server, Ability::ShowCommit)?;
     // A file server also knows of changes that are not committed.
@@ -64,7 +66,8 @@ pub async fn answer(repository: &Repository<'_>, found: &Found<'_>) -> Option<Ou
         Ok(fits) => fits,
         Err(unread) => return is_ours.then(|| Outcome::from(unread)),
     };
-    let (best, mut fits) = (fits.iter().copied().max(), fits.into_iter());
+    let best = fits.iter().copied().max();
+    let mut fits = fits.into_iter();
     commits.retain(|_| fits.next() == best.max(Some(1)));
     commits.truncate(found.text("latest").map_or(COMMITS_MAX, |_| 1));
     let in_words = |(entry, day): &(&str, jiff::civil::Date)| {
@@ -73,9 +76,10 @@ pub async fn answer(repository: &Repository<'_>, found: &Found<'_>) -> Option<Ou
     };
     let lines: Vec<_> = commits.iter().map(in_words).collect();
     let searched = format!("the last {searched} in {}", escape_markdown(repository.folder()));
-    let text = match lines.is_empty() {
-        true => is_ours.then(|| format!("None of {searched} fits this question."))?,
-        false => listed(&format!("From {searched}:"), &lines),
+    let text = if lines.is_empty() {
+        is_ours.then(|| format!("None of {searched} fits this question."))?
+    } else {
+        listed(&format!("From {searched}:"), &lines)
     };
     let only = commits.pop().filter(|_| commits.is_empty());
     let outcome = Outcome::said(text).with_sources([log.clone()], 1.0);

@@ -21,7 +21,11 @@ pub async fn answer(ask: &Ask<'_>) -> Option<Outcome> {
     let stated = stated.iter().find(|found| named(found).is_some());
     let path = stated.and_then(named);
     let is_reply = stated.is_some_and(|found| found.recipe.does == Action::Name);
-    let waiting = ask.memo.own::<String>("git").filter(|_| is_reply);
+    let waiting = if is_reply {
+        ask.memo.own::<String>("git")
+    } else {
+        None
+    };
     let asked = ask.with(waiting.as_ref().unwrap_or(&ask.sentence.text));
     let outcome = match (&waiting, &path) {
         (None, Some(path)) if is_reply && stated?.text("bare").is_none() => {
@@ -37,7 +41,8 @@ async fn by_form(ask: &Ask<'_>, named: Option<&str>) -> Option<Outcome> {
     let known = named.or_else(|| ask.memo.lasting.get("repo_path")?.as_str());
     let mut all = Vec::new();
     for tool in ask.tools.all(Ability::ShowStatus) {
-        let (server, own) = (&*tool.server, ask.tools.node.repository(&tool.server));
+        let server = &*tool.server;
+        let own = ask.tools.node.repository(&tool.server);
         let path = known.map(str::to_owned).or_else(|| own.clone());
         // The server that was started for the repository goes first.
         let at = if own == path { 0 } else { all.len() };

@@ -37,7 +37,9 @@ impl Pattern {
 
 /// The alternatives up to the closing bracket.
 fn group(letters: &mut Chars<'_>, close: Option<char>) -> Option<Pattern> {
-    let (mut choices, mut parts, mut word) = (Vec::new(), Vec::new(), String::new());
+    let mut choices = Vec::new();
+    let mut parts = Vec::new();
+    let mut word = String::new();
     loop {
         let letter = letters.next();
         if let Some(letter) =

@@ -113,7 +113,8 @@ impl<'g> Search<'g> {
     }
 
     fn slot(&mut self, name: &'g str, kind: Option<&str>, at: usize, then: Then<'_, 'g>) {
-        let (grammar, sentence) = (self.grammar, self.sentence);
+        let grammar = self.grammar;
+        let sentence = self.sentence;
         let mut fill = |search: &mut Self, end: usize, value: Option<String>| {
             search.steps += 1;
             if end > at && search.steps <= STEPS_MAX {

@@ -80,7 +80,8 @@ impl Sentence {
 
     /// All words of a text.
     pub fn exact(text: &str, now: &Zoned) -> Self {
-        let (mut words, mut at) = (Vec::new(), 0);
+        let mut words = Vec::new();
+        let mut at = 0;
         while let Some(skipped) = text[at..].find(|letter: char| !letter.is_whitespace()) {
             let start = at + skipped;
             let rest = &text[start..];
@@ -96,7 +97,9 @@ impl Sentence {
                 split(text, start..at, &mut words);
             }
         }
-        let (text, now, all) = (text.to_owned(), now.clone(), 0..words.len());
+        let text = text.to_owned();
+        let now = now.clone();
+        let all = 0..words.len();
         Self { text, words, now }.part(all)
     }
 

@@ -22,7 +22,8 @@ fn now() -> Zoned {
 
 /// The values of these slots in each reading.
 fn read(text: &str, names: &[&str]) -> Vec<String> {
-    let (forms, sentence) = (Forms::<toml::Table>::of(FILE), Sentence::read(text, &now()));
+    let forms = Forms::<toml::Table>::of(FILE);
+    let sentence = Sentence::read(text, &now());
     let values = |found: &Found<'_, _>| {
         names
             .iter()

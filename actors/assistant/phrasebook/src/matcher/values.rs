@@ -34,7 +34,8 @@ const SCALES: [(&str, u64); 3] = [
 
 /// The value of some words, if all of them together are of this kind.
 pub fn of_kind(kind: &str, sentence: &Sentence, words: Range<usize>) -> Option<String> {
-    let (text, is_one) = (sentence.written(words.clone()), words.len() == 1);
+    let text = sentence.written(words.clone());
+    let is_one = words.len() == 1;
     let is_quoted = sentence.words.get(words.start)?.is_quoted;
     match kind {
         "word" => is_one.then(|| text.to_owned()),
@@ -93,18 +94,26 @@ fn in_words(text: &str) -> Option<u64> {
             .map(|(at, _)| at)
     };
     // `room` is the size below which the next word has to stay.
-    let (mut total, mut group, mut room, mut scale_max) = (0, 0, 100, u64::MAX);
+    let mut total = 0;
+    let mut group = 0;
+    let mut room = 100;
+    let mut scale_max = u64::MAX;
     for word in text.split([' ', '-']) {
         if let Some(value) = place(SMALL, word).or_else(|| Some(20 + 10 * place(TENS, word)?)) {
             (value < room).then_some(())?;
-            (group, room) = (group + value, if value >= 20 { 10 } else { 0 });
+            group = group + value;
+            room = if value >= 20 { 10 } else { 0 };
         } else if word == "hundred" && (1..100).contains(&group) {
-            (group, room) = (group * 100, 100);
+            group = group * 100;
+            room = 100;
         } else {
             let (_, scale) = SCALES
                 .into_iter()
                 .find(|(name, scale)| *name == word && *scale < scale_max && group > 0)?;
-            (total, group, room, scale_max) = (total + group * scale, 0, 100, scale);
+            total = total + group * scale;
+            group = 0;
+            room = 100;
+            scale_max = scale;
         }
     }
     Some(total + group)

@@ -26,7 +26,10 @@ fn meaning(list: &str, text: &str, now: &Zoned) -> Option<&'static str> {
 /// The day of an expense; nothing if the message says more than an expense.
 fn day(found: &Found<'_>, now: &Zoned) -> Option<Date> {
     let is_paid = !found.value("amount")?.starts_with('-');
-    let thing = found.part("thing").filter(|_| is_paid)?;
+    if !is_paid {
+        return None;
+    }
+    let thing = found.part("thing")?;
     let goes_on = meaning("further", thing.whole(), now).is_some() || thing.whole().contains([',', ';']);
     (!goes_on && moment::moments(thing.whole(), now).is_empty()).then_some(())?;
     let Some(day) = found.text("day") else {
@@ -48,7 +51,8 @@ pub async fn record(ask: &Ask<'_>, found: &Found<'_>) -> Result<Option<Outcome>,
     let [file] = listing.named("expenses.csv")[..] else {
         return listing.unread.map_or(Ok(None), Err);
     };
-    let (old, name) = (folders::read(ask.tools, file).await?, file.shown());
+    let old = folders::read(ask.tools, file).await?;
+    let name = file.shown();
     let Some(row) = row(found, day, old.text(), now) else {
         let reason = format!("I cannot tell how this fits the columns, dates or currency of {name}.");
         return Ok(Some(Outcome::declined(reason)));
@@ -65,10 +69,12 @@ pub async fn record(ask: &Ask<'_>, found: &Found<'_>) -> Result<Option<Outcome>,
 }
 
 fn form(ask: &Ask<'_>, found: &Found<'_>, day: Date) -> Option<Outcome> {
-    let (now, mut tools) = (&ask.sentence.now, ask.tools.node.tools().iter());
+    let now = &ask.sentence.now;
+    let mut tools = ask.tools.node.tools().iter();
     let tool =
         tools.find(|tool| FORMS.is("recording", &Sentence::exact(&analysis::spaced(&tool.name), now)))?;
-    let (input_schema, mut arguments) = (tool.input_schema.read(), serde_json::Map::new());
+    let input_schema = tool.input_schema.read();
+    let mut arguments = serde_json::Map::new();
     for parameter in schema::parameters(&input_schema) {
         let value = match meaning("column", parameter.name, now) {
             Some("amount") => found.value("amount").and_then(|amount| amount.parse().ok()),
@@ -85,7 +91,8 @@ fn form(ask: &Ask<'_>, found: &Found<'_>, day: Date) -> Option<Outcome> {
 }
 
 fn row(found: &Found<'_>, day: Date, text: &str, now: &Zoned) -> Option<String> {
-    let (head, thing) = (text.lines().next()?, found.text("thing")?);
+    let head = text.lines().next()?;
+    let thing = found.text("thing")?;
     let count = |mark: &u8| head.matches(char::from(*mark)).count();
     let delimiter = [b'\t', b';', b','].into_iter().max_by_key(count)?;
     let mut reader = csv::ReaderBuilder::new();
@@ -97,11 +104,13 @@ fn row(found: &Found<'_>, day: Date, text: &str, now: &Zoned) -> Option<String> 
     let place = |role| roles.iter().position(|known| *known == Some(role));
     place("category").or(place("thing")).and(place("date"))?;
     let is_same = |row: &&csv::StringRecord| row.iter().any(|cell| cell.eq_ignore_ascii_case(thing));
-    let (same, mut cells) = (rows.iter().rfind(is_same), Vec::new());
+    let same = rows.iter().rfind(is_same);
+    let mut cells = Vec::new();
     for (at, name) in names.iter().enumerate() {
         let others = rows.iter().rev().take(ROWS_MAX).filter_map(|row| row.get(at));
         let others: Vec<_> = others.map(str::trim).filter(|cell| !cell.is_empty()).collect();
-        let (last, said) = (*others.first().unwrap_or(&""), found.value("currency"));
+        let last = *others.first().unwrap_or(&"");
+        let said = found.value("currency");
         let own = meaning("currency", &format!("{name} {last}"), now);
         cells.push(match roles[at].filter(|role| place(role) == Some(at)) {
             Some("date") => dated(&others, day)?,
@@ -136,7 +145,8 @@ fn dated(others: &[&str], day: Date) -> Option<String> {
     let shown = |format: &str, day: Date| day.strftime(format).to_string();
     let is_in = |format, text: &str| Date::strptime(format, text).is_ok_and(|day| shown(format, day) == text);
     let fits = |format: &&'static str| others.iter().all(|other| is_in(*format, other));
-    let (first, last) = (DATES.split('|').find(fits)?, DATES.rsplit('|').find(fits)?);
+    let first = DATES.split('|').find(fits)?;
+    let last = DATES.rsplit('|').find(fits)?;
     let is_clear = others.is_empty() || first.replace('-', "") == last.replace('-', "");
     is_clear.then(|| shown(first, day))
 }

@@ -27,7 +27,10 @@ fn without(ask: &Ask<'_>, note: &Record, gone: &[&str]) -> Option<PlannedCall> {
 
 pub fn remember(ask: &Ask<'_>, found: &Found<'_>, notes: &[Record]) -> Option<Outcome> {
     let is_statement = FORMS.longest("no_statement", &found.part("text")?, 0).is_none();
-    let said = found.text("text").filter(|_| is_statement)?;
+    if !is_statement {
+        return None;
+    }
+    let said = found.text("text")?;
     let text = dated(said, "relative", &ask.sentence.now);
     let mut calls = vec![save(
         ask,
@@ -51,7 +54,10 @@ pub fn remember(ask: &Ask<'_>, found: &Found<'_>, notes: &[Record]) -> Option<Ou
 pub fn remind(ask: &Ask<'_>, found: &Found<'_>, notes: &[Record]) -> Option<Outcome> {
     let mut tools = ask.tools.node.tools().iter();
     let has_tool = tools.any(|tool| tool.name.to_lowercase().contains("remind"));
-    let text = errand(found, &["day", "time"]).filter(|_| !has_tool)?;
+    if has_tool {
+        return None;
+    }
+    let text = errand(found, &["day", "time"])?;
     let Some(mut planned) = save(ask, notes, found.text("task")?, &text, "reminder") else {
         return Some(Outcome::declined(format!("{NO_REMINDER}.")));
     };
@@ -102,9 +108,10 @@ pub fn forget(ask: &Ask<'_>, found: &Found<'_>, notes: &[Record]) -> Option<Outc
         let mut gone = note.observations();
         gone.retain(|said| is_meant(note, said));
         let is_emptied = note.row["entityType"] == "note" && gone == note.observations();
-        match is_emptied || is_meant(note, "") {
-            true => planned(ask, &note.read.server, Ability::DeleteNotes, json!(note.name())),
-            false => without(ask, note, &gone),
+        if is_emptied || is_meant(note, "") {
+            planned(ask, &note.read.server, Ability::DeleteNotes, json!(note.name()))
+        } else {
+            without(ask, note, &gone)
         }
     };
     let told = format!(
@@ -116,16 +123,15 @@ pub fn forget(ask: &Ask<'_>, found: &Found<'_>, notes: &[Record]) -> Option<Outc
 
 /// All notes, those about something, or the reminders. Without one, files or documents may have the answer.
 pub fn show(found: &Found<'_>, notes: &[Record]) -> Option<Outcome> {
-    let (mut notes, about) = (Vec::from_iter(notes), found.text("about"));
+    let mut notes = Vec::from_iter(notes);
+    let about = found.text("about");
     if found.text("reminders").is_some() {
         prefer(&mut notes, |note| note.row["entityType"] == "reminder");
     }
     let mut lines: Vec<_> = notes.iter().flat_map(|note| note.statements()).collect();
     lines.retain(|line| about.is_none_or(|about| has_all(line, about)));
     let outcome = Outcome::said(listed("Your notes say:", &lines));
-    let (last, outcome) = (
-        lines.pop()?,
-        outcome.with_sources([notes.first()?.read.clone()], 1.0),
-    );
+    let last = lines.pop()?;
+    let outcome = outcome.with_sources([notes.first()?.read.clone()], 1.0);
     Some(outcome.noting(|memo| memo.quote = lines.is_empty().then_some(last)))
 }

@@ -24,10 +24,12 @@ pub struct Text {
 pub async fn texts(ask: &Ask<'_>) -> (Vec<Text>, Option<Unread>) {
     let notes = records::all(ask, Ability::ReadNotes).await;
     let found = records::all(ask, Ability::SearchNotes).await;
-    let (tasks, mut texts) = (records::all(ask, Ability::ListTasks).await, Vec::new());
+    let tasks = records::all(ask, Ability::ListTasks).await;
+    let mut texts = Vec::new();
     for record in notes.iter().chain(&found).chain(&tasks).flatten() {
         for text in record.statements() {
-            let (thing, read) = (record.task(), record.read.clone());
+            let thing = record.task();
+            let read = record.read.clone();
             texts.push(Text { text, thing, read });
         }
     }
@@ -37,7 +39,8 @@ pub async fn texts(ask: &Ask<'_>) -> (Vec<Text>, Option<Unread>) {
 pub async fn answer(ask: &Ask<'_>) -> Option<Outcome> {
     let has_tasks = ask.tools.first(Ability::CreateTask).is_some();
     for found in &FORMS.matching(&ask.sentence) {
-        let (notes, tasks) = (Ability::ReadNotes, Ability::ListTasks);
+        let notes = Ability::ReadNotes;
+        let tasks = Ability::ListTasks;
         let read = async |ability| records::all(ask, ability).await;
         let outcome = match found.recipe.does {
             Action::Remind if !has_tasks => read(notes).await.map(|all| memory::remind(ask, found, &all)),

@@ -76,7 +76,8 @@ impl Record {
 
     /// What it says, each time with its subject.
     pub fn statements(&self) -> Vec<String> {
-        let (name, mut said) = (self.name(), self.observations());
+        let name = self.name();
+        let mut said = self.observations();
         let rest = ["relationType", "to", "content", "description"].map(|name| self.member(&[name]));
         let rest = rest.into_iter().flatten().collect::<Vec<_>>().join(" ");
         said.extend(said.is_empty().then_some(rest.as_str()));
@@ -93,7 +94,8 @@ impl Record {
 
 /// What the servers list with a tool of this ability. Each line of a plain text counts as a record.
 pub async fn all(ask: &Ask<'_>, ability: Ability) -> Result<Vec<Record>, Unread> {
-    let (mut tools, mut records) = (ask.tools.all(ability), Vec::new());
+    let mut tools = ask.tools.all(ability);
+    let mut records = Vec::new();
     tools.dedup_by_key(|tool| tool.server.clone());
     // Only a server that cannot list its notes searches for the message.
     let query = (ability == Ability::SearchNotes).then(|| (QUERY, json!(ask.sentence.whole())));
@@ -123,7 +125,8 @@ pub fn terms(text: &str) -> Vec<String> {
 
 /// Whether a text has all words that carry meaning in `wanted`, and there are some.
 pub fn has_all(text: &str, wanted: &str) -> bool {
-    let (known, wanted) = (terms(text), terms(wanted));
+    let known = terms(text);
+    let wanted = terms(wanted);
     !wanted.is_empty() && wanted.iter().all(|term| known.contains(term))
 }
 

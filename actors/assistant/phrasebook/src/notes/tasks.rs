@@ -21,10 +21,11 @@ pub fn errand(found: &Found<'_>, slots: &[&str]) -> Option<String> {
 
 pub fn create(ask: &Ask<'_>, found: &Found<'_>) -> Option<Outcome> {
     let tool = ask.tools.first(Ability::CreateTask)?;
-    let (whole, short) = (errand(found, &["day", "time"])?, errand(found, &["time"])?);
+    let whole = errand(found, &["day", "time"])?;
+    let short = errand(found, &["time"])?;
     // A day that the tool does not take stays in the title.
     let is_day = found.part("day").is_some_and(|day| !FORMS.is("soon", &day));
-    let due = found.value("day").filter(|_| is_day);
+    let due = if is_day { found.value("day") } else { None };
     let with_due = due.and_then(|due| arguments(tool, &[(TITLE, json!(short)), (DUE, json!(due))]));
     let name = if with_due.is_some() { short } else { whole.clone() };
     let values = with_due.or_else(|| arguments(tool, &[(TITLE, json!(whole))]))?;
@@ -62,9 +63,12 @@ fn with_list(heading: &str, tasks: &[&Record], outcome: fn(String) -> Outcome) -
 fn is_done_by(title: &str, found: &Found<'_>) -> bool {
     let stem = |word: &str| analysis::stems(&word.to_lowercase()).pop().unwrap_or_default().1;
     let own = stem(title.split(' ').next().unwrap_or(""));
-    let is_past = |verb: &str| match stem(verb) == own {
-        true => verb.ends_with("ed") && !verb.ends_with("eed"),
-        false => thesaurus::are_forms(&stem(verb), &own),
+    let is_past = |verb: &str| {
+        if stem(verb) == own {
+            verb.ends_with("ed") && !verb.ends_with("eed")
+        } else {
+            thesaurus::are_forms(&stem(verb), &own)
+        }
     };
     let is_meant = |verbs: &str| verbs.split(' ').any(|verb| stem(verb) == own);
     found.value("deed").is_none_or(is_meant) && found.text("verb").is_none_or(is_past)
@@ -92,13 +96,15 @@ pub fn finish(ask: &Ask<'_>, found: &Found<'_>, tasks: &[Record]) -> Option<Outc
         Some(tool) => (tool, arguments(tool, &[id])?),
         None => {
             // The schema accepts one of these states.
-            let (tool, states) = (at(Ability::UpdateTask)?, DONE.iter().map(|state| json!(state)));
+            let tool = at(Ability::UpdateTask)?;
+            let states = DONE.iter().map(|state| json!(state));
             let mut states = states.chain([json!(true)]);
             let values = states.find_map(|state| arguments(tool, &[id.clone(), (STATE, state)]));
             (tool, values?)
         }
     };
-    let (mut planned, title) = (call(tool, values, "tasks"), escape_markdown(task.name()));
+    let mut planned = call(tool, values, "tasks");
+    let title = escape_markdown(task.name());
     planned.note = Some(format!("this call completes the task “{title}”"));
     Some(Outcome::calls(vec![planned]).told(format!("I completed the task “{title}”.")))
 }

@@ -15,16 +15,15 @@ const BEFORE_MAX: usize = 5;
 /// Those with most terms first.
 pub fn of(question: &Question, sources: &Sources) -> Vec<Candidate> {
     let mut all = quoting::weighed(&question.terms, sources.statements.clone());
-    let (names, cue, page) = (
-        named(question, sources),
-        question.key("has"),
-        question.key("page"),
-    );
+    let names = named(question, sources);
+    let cue = question.key("has");
+    let page = question.key("page");
     let mut found = Vec::new();
     for (at, said) in sources.statements.iter().enumerate() {
         let (before, rest) = all.split_at_mut(at);
         inherit(&mut rest[0], before, &question.terms);
-        let (name, passage) = (&sources.all[said.source].0, sources.passages.get(said.source));
+        let name = &sources.all[said.source].0;
+        let passage = sources.passages.get(said.source);
         let is_header = || name.ends_with(".eml") && begins("header", &said.text);
         if (rest[0].share() > 0.0 || question.terms.is_empty() || passage.is_some())
             && names.contains(&name.as_str())
@@ -52,7 +51,8 @@ pub fn has_own(candidate: &Candidate) -> bool {
 
 /// The names of the texts that have the words of the key `of`: in their names, if any does.
 fn named<'a>(question: &Question, sources: &'a Sources) -> Vec<&'a str> {
-    let (terms, line) = (Question::of_words(question.key("of")).terms, question.key("line"));
+    let terms = Question::of_words(question.key("of")).terms;
+    let line = question.key("line");
     let mut texts: HashMap<&str, String> = HashMap::new();
     for (at, said) in sources.statements.iter().enumerate() {
         let text = texts.entry(&sources.all[said.source].0).or_default();
@@ -69,7 +69,8 @@ fn named<'a>(question: &Question, sources: &'a Sources) -> Vec<&'a str> {
 
 /// "It costs …" and "Phone: …" are about what the lines before name. "The south tower …" has a subject of its own.
 fn inherit(one: &mut Candidate, before: &[Candidate], terms: &[Term]) {
-    let (said, place) = (&one.statement, |said: &Statement| (said.source, said.block));
+    let place = |said: &Statement| (said.source, said.block);
+    let said = &one.statement;
     let before = before.iter().rev().take(BEFORE_MAX);
     let mut before: Vec<_> = before
         .take_while(|other| place(&other.statement) == place(said))
@@ -106,7 +107,8 @@ fn with_following(first: &Statement, rest: &[Statement]) -> String {
         .iter()
         .take_while(|next| block == Some((next.source, next.block)));
     let lines: Vec<&str> = lines.map(|next| next.text.as_str()).collect();
-    let (lead, lines) = (first.text.trim_end_matches([':', ',']), lines.join("; "));
+    let lead = first.text.trim_end_matches([':', ',']);
+    let lines = lines.join("; ");
     match lines.as_str() {
         "" => first.text.clone(),
         lines => format!("{lead}: {}", lines.replace(".;", ".")),

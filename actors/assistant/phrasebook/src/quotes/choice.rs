@@ -25,7 +25,8 @@ const CLOSE_LOGITS: [f32; 2] = [1.2, 0.3];
 
 /// The statements to quote, and whether they are the answer.
 pub async fn choose(ask: &Ask<'_>, question: &Question, mut all: Vec<Candidate>) -> (Vec<Candidate>, bool) {
-    let (show, today) = (question.key("show"), ask.sentence.now.date());
+    let show = question.key("show");
+    let today = ask.sentence.now.date();
     if matches!(show, "" | "topic") {
         return best(ask, question, all).await;
     }
@@ -69,7 +70,7 @@ async fn best(ask: &Ask<'_>, question: &Question, mut all: Vec<Candidate>) -> (V
     let texts = all.iter().map(|one| one.statement.to_judge()).collect();
     let logits = ask.tools.node.rerank(ask.sentence.whole(), texts).await;
     for (one, logit) in all.iter_mut().zip(logits.unwrap_or_default()) {
-        one.logit = Some(logit).filter(|_| !one.own.is_empty());
+        one.logit = if !one.own.is_empty() { Some(logit) } else { None };
     }
     all.sort_by(|one, other| other.merit().total_cmp(&one.merit()));
     let closest = quoting::best(all.iter().filter(|one| has_own(one) || one.logit > Some(0.0))).cloned();
@@ -97,7 +98,9 @@ async fn best(ask: &Ask<'_>, question: &Question, mut all: Vec<Candidate>) -> (V
 
 /// Whether every word of the question has a place, and the statement says more than these.
 fn accounts_for(one: &Candidate, question: &Question, asks_for_value: bool) -> bool {
-    let (missing, said, terms) = (one.missing(), &one.statement, &question.terms);
+    let missing = one.missing();
+    let said = &one.statement;
+    let terms = &question.terms;
     let cells: Vec<&str> = said.fields.iter().map(|(_, cell)| cell.as_str()).collect();
     let cells = Stems::of(&cells.join(" "));
     let is_reworded = one.logit >= Some(REWORDED_LOGIT_MIN)
@@ -118,9 +121,10 @@ fn accounts_for(one: &Candidate, question: &Question, asks_for_value: bool) -> b
 pub fn day(one: &Candidate, is_past: bool, today: Date) -> Option<Date> {
     let from = today.checked_sub((364 * i64::from(is_past)).days()).ok()?;
     let dates = values::dates(&one.statement, from).into_iter();
-    match is_past {
-        true => dates.filter(|date| *date <= today).max(),
-        false => dates.filter(|date| *date >= today).min(),
+    if is_past {
+        dates.filter(|date| *date <= today).max()
+    } else {
+        dates.filter(|date| *date >= today).min()
     }
 }
 
@@ -139,7 +143,10 @@ fn extreme<'a>(all: &'a [Candidate], which: &str) -> Option<&'a Candidate> {
         let is_year =
             |value: &str, unit: &str| kind == "year" && values::is_year(value) && !begins("unit", unit);
         amounts.retain(|(value, unit)| is_year(value, unit) || (kind != "year" && begins(kind, unit)));
-        let (value, unit) = amounts.pop().filter(|_| amounts.is_empty() && !is_vague)?;
+        let (value, unit) = amounts.pop()?;
+        if !amounts.is_empty() || is_vague {
+            return None;
+        }
         Some((format!("{sign}{value}").parse::<f64>().ok()?, unit, one))
     };
     let mut amounts = all.iter().map(amount).collect::<Option<Vec<_>>>()?;

@@ -33,8 +33,10 @@ const NO_PASSAGE: &str = "I found no passage with the words or the dates of your
 const NOT_UNDERSTOOD: &str = "I did not understand this question, or no passage has its words.";
 
 pub async fn answer(ask: &Ask<'_>) -> Option<Outcome> {
-    let (text, found) = (ask.sentence.whole(), FORMS.matching(&ask.sentence));
-    let (abroad, is_attached) = (talk::in_other_language(ask), ask.has_new_attachments());
+    let text = ask.sentence.whole();
+    let found = FORMS.matching(&ask.sentence);
+    let abroad = talk::in_other_language(ask);
+    let is_attached = ask.has_new_attachments();
     let is_asked = !found.is_empty() || begins("asking", text) || abroad.is_some();
     let changes = found.is_empty() && contains("changing", text);
     let mut questions: Vec<_> = found.iter().take(READINGS_MAX).map(Question::of_form).collect();
@@ -50,13 +52,20 @@ pub async fn answer(ask: &Ask<'_>) -> Option<Outcome> {
     let query = Some(first.key("query")).filter(|query| !query.is_empty());
     // "When was it sent?" is about the document of the answer before.
     let refers = !is_attached && query.is_some() && first.key("of").is_empty();
-    let documents = match (first.key("name"), ask.memo.own("quotes").filter(|_| refers)) {
+    let documents = match (
+        first.key("name"),
+        if refers { ask.memo.own("quotes") } else { None },
+    ) {
         ("", known) => known.unwrap_or_else(|| attached.collect()),
         (name, _) => vec![ask.tools.node.has_document(Some(name)).then(|| name.to_owned())?],
     };
     let mut sources = Sources::search(ask, query.unwrap_or(text), &documents).await;
     if first.key("show") == "beginning" {
-        return wording::beginning(sources).filter(|_| !documents.is_empty());
+        return if !documents.is_empty() {
+            wording::beginning(sources)
+        } else {
+            None
+        };
     } else if !is_attached && !refers {
         sources.add_others(ask, &first.terms).await;
     }
@@ -85,7 +94,7 @@ pub async fn answer(ask: &Ask<'_>) -> Option<Outcome> {
     }
     let reason = if is_closed { NO_PASSAGE } else { NOT_UNDERSTOOD };
     let nothing = ((is_attached || is_closed) && abroad.is_none()).then(|| Outcome::declined(reason));
-    let unread = sources.unread.filter(|_| is_question);
+    let unread = if is_question { sources.unread } else { None };
     unread.map(Outcome::from).or(nothing)
 }
 

@@ -45,13 +45,19 @@ impl Question {
 
     /// A text word by word, without its fillers.
     pub fn of_words(text: &str) -> Self {
-        let (sentence, is_abroad) = (words(text), contains("abroad", text));
-        let (mut question, mut at) = (Self::default(), 0);
+        let sentence = words(text);
+        let is_abroad = contains("abroad", text);
+        let mut question = Self::default();
+        let mut at = 0;
         let mut terms = quoting::terms(text).into_iter().peekable();
         while let Some(word) = sentence.words.get(at) {
             let rule = |name| FORMS.longest(name, &sentence, at);
-            let foreign = rule("foreign_filler").filter(|_| is_abroad);
-            let filler = rule("filler").filter(|_| at == 0 || sentence.written(at..at + 1) != "May");
+            let foreign = if is_abroad { rule("foreign_filler") } else { None };
+            let filler = if at == 0 || sentence.written(at..at + 1) != "May" {
+                rule("filler")
+            } else {
+                None
+            };
             let idle = rule("asks").filter(|_| at < 2).max(foreign).max(filler);
             let (kind, end) = FORMS.entry("values", &sentence, at).unzip();
             let is_figure = word.lower.contains(char::is_numeric) || word.lower.ends_with("est");

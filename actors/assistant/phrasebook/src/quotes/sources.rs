@@ -31,7 +31,10 @@ impl Sources {
     pub async fn search(ask: &Ask<'_>, query: &str, documents: &[String]) -> Self {
         let mut sources = Self::default();
         let may_find = !documents.is_empty() || ask.tools.node.has_document(None);
-        let Some(tool) = ask.tools.built_in("search_documents").filter(|_| may_find) else {
+        if !may_find {
+            return sources;
+        }
+        let Some(tool) = ask.tools.built_in("search_documents") else {
             return sources;
         };
         let names: [&[&str]; 3] = [&["query"], &["documents"], &["limit"]];

@@ -43,7 +43,8 @@ pub fn dates(said: &Statement, from: Date) -> Vec<Date> {
 
 /// The numbers outside dates, each with its currency or the words behind it: `("12.50", "euros a day")`.
 pub fn amounts(text: &str) -> Vec<(String, String)> {
-    let (all, days) = (words(text).words, days(text));
+    let all = words(text).words;
+    let days = days(text);
     let word = |at: usize| all.get(at).map_or("", |word| word.lower.as_str());
     let amount = |at: usize| {
         let digits = word(at).trim_end_matches(char::is_alphabetic);
@@ -66,7 +67,8 @@ pub fn is_year(number: &str) -> bool {
 
 /// Whether a statement has a value of a kind. Kinds that are not named here are rules.
 pub fn has(kind: &str, said: &Statement, terms: &[Term]) -> bool {
-    let (text, is_row) = (&said.shortened(), said.shape == Shape::Row);
+    let text = &said.shortened();
+    let is_row = said.shape == Shape::Row;
     let all: Vec<&str> = text.split_whitespace().collect();
     let is_term = |term: &Term, word: &str| term.place_in(&Stems::of(word)) >= SURE_MIN;
     let is_number = |word: &&str| number(word.trim_matches(|sign: char| !sign.is_alphanumeric())).is_some();

@@ -29,10 +29,15 @@ pub fn beginning(sources: Sources) -> Option<Outcome> {
 
 /// The only short file that has all terms, and the last of them in its name or its title.
 pub fn whole(question: &Question, sources: &Sources) -> Option<Outcome> {
-    let (terms, is_asked) = (&question.terms, question.key("show") == "whole");
-    let subject = terms.last().filter(|_| is_asked)?;
+    let terms = &question.terms;
+    let is_asked = question.key("show") == "whole";
+    if !is_asked {
+        return None;
+    }
+    let subject = terms.last()?;
     let files = sources.all.iter().filter(|(name, read, file)| {
-        let (text, title) = (read.text(), read.text().lines().next().unwrap_or_default());
+        let text = read.text();
+        let title = read.text().lines().next().unwrap_or_default();
         let has = |text, term: &Term| term.place_in(&Stems::of(&format!("{name} {text}"))) >= SURE_MIN;
         let is_file = file.as_ref().is_some_and(|file| file.kind == ThingKind::File);
         let is_about = is_file && text.len() <= WHOLE_BYTES_MAX && has(title, subject);
@@ -46,19 +51,26 @@ pub fn whole(question: &Question, sources: &Sources) -> Option<Outcome> {
 
 /// `doubt`: what precedes statements that may not be the answer. With another text than [`IN_DOUBT`], the message is declined.
 pub fn quoted(ask: &Ask<'_>, asked: &Question, all: &[Candidate], sources: &Sources, doubt: &str) -> Outcome {
-    let (mut cited, mut reads, mut memo) = (BTreeMap::new(), Vec::new(), Memo::default());
-    let (mut lines, today) = (vec![doubt.to_owned()], ask.sentence.now.date());
+    let mut cited = BTreeMap::new();
+    let mut reads = Vec::new();
+    let mut memo = Memo::default();
+    let mut lines = vec![doubt.to_owned()];
+    let today = ask.sentence.now.date();
     ask.sentence.whole().clone_into(&mut memo.question);
     if let ([best], "") = (all, doubt) {
-        let (said, mut amounts) = (&best.statement, values::amounts(&best.statement.text));
-        (memo.quote, memo.fields) = (Some(said.quoted()), said.fields.clone());
+        let said = &best.statement;
+        let mut amounts = values::amounts(&best.statement.text);
+        memo.quote = Some(said.quoted());
+        memo.fields = said.fields.clone();
         let day = |is_past| choice::day(best, is_past, today);
         memo.date = day(asked.key("show") == "last").or(day(true));
         memo.amount = amounts.pop().filter(|_| amounts.is_empty()).map(|(value, unit)| {
             let unit = unit.split(' ').next().filter(|unit| begins("unit", unit));
             unit.map_or(value.clone(), |unit| format!("{value} {unit}"))
         });
-        if let Some(date) = memo.date.filter(|_| asked.key("show") == "until") {
+        if let Some(date) = memo.date
+            && asked.key("show") == "until"
+        {
             let days = (date - today).get_days();
             let amount = format!("{days} {}", if days == 1 { "day" } else { "days" });
             lines.push(format!("{amount} until {}.", date.strftime("%A, %-d %B %Y")));
@@ -66,7 +78,8 @@ pub fn quoted(ask: &Ask<'_>, asked: &Question, all: &[Candidate], sources: &Sour
         }
     }
     for said in all.iter().take(LISTED_MAX).map(|one| &one.statement) {
-        let ((name, read, file), number) = (&sources.all[said.source], said.source + 1);
+        let (name, read, file) = &sources.all[said.source];
+        let number = said.source + 1;
         let text = escape_markdown(&said.quoted());
         if let Some(found) = sources.passages.get(said.source) {
             let source = escape_markdown(&quoting::source(found, &said.headings));

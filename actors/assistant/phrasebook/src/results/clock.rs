@@ -15,9 +15,11 @@ pub fn in_words(value: &Value, question: &str) -> Option<String> {
         return converted(&Time::of(source, question)?, &Time::of(target, question)?);
     }
     let time = Time::of(value, question)?;
-    let zone = value["timezone"]
-        .as_str()
-        .filter(|_| question.to_lowercase().contains("zone"));
+    let zone = if question.to_lowercase().contains("zone") {
+        value["timezone"].as_str()
+    } else {
+        None
+    };
     let zone = zone
         .map(|zone| format!(" The time zone is {zone}."))
         .unwrap_or_default();
@@ -80,9 +82,10 @@ impl Time {
         let is_zone = place.len() <= 4 && place.chars().all(char::is_uppercase);
         Some(Self {
             at,
-            place: match is_zone {
-                true => format!(" {place}"),
-                false => format!(" in {place}"),
+            place: if is_zone {
+                format!(" {place}")
+            } else {
+                format!(" in {place}")
             },
         })
     }

@@ -46,7 +46,9 @@ fn entity(entity: &Value) -> Option<String> {
 
 fn relation(relation: &Value) -> Option<String> {
     let text = |name: &str| relation.get(name).and_then(Value::as_str);
-    let (from, to, kind) = (text("from")?, text("to")?, text("relationType")?);
+    let from = text("from")?;
+    let to = text("to")?;
+    let kind = text("relationType")?;
     Some(format!(
         "- {} {} {}",
         escape_markdown(from),

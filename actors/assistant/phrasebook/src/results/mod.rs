@@ -41,10 +41,11 @@ pub fn of_calls(ask: &Ask<'_>) -> Outcome {
         let question = call.question.as_deref().unwrap_or(&whole);
         let names_subject =
             results::only_value(result).is_some_and(|value| clock::in_words(&value, question).is_some());
-        let heading = call
-            .question
-            .as_deref()
-            .filter(|_| made.len() > 1 && !names_subject);
+        let heading = if made.len() > 1 && !names_subject {
+            call.question.as_deref()
+        } else {
+            None
+        };
         parts.push((heading, in_words(result, question)));
     }
     parts.dedup();
@@ -78,13 +79,21 @@ pub fn of_calls(ask: &Ask<'_>) -> Outcome {
             .iter()
             .filter_map(|(_, value)| value.get(..10)?.parse().ok())
             .collect();
-        memo.date = dates.first().copied().filter(|_| dates.len() == 1);
+        memo.date = if dates.len() == 1 {
+            dates.first().copied()
+        } else {
+            None
+        };
     })
 }
 
 /// A `CallToolResult` as an answer: the tool's own short answer, a sentence for a time or a few values, or all of it.
 pub fn in_words(result: &Value, question: &str) -> String {
-    let value = results::only_value(result).filter(|_| results::short(result).is_none());
+    let value = if results::short(result).is_none() {
+        results::only_value(result)
+    } else {
+        None
+    };
     let worded = value.and_then(|value| values::in_words(&value, question));
     worded.unwrap_or_else(|| results::of_result(result))
 }

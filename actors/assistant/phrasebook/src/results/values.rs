@@ -77,7 +77,8 @@ fn tree(entries: &[Value]) -> Option<String> {
     let mut lines = Vec::new();
     let mut open: Vec<(usize, &Value)> = entries.iter().rev().map(|entry| (0, entry)).collect();
     while let Some((depth, entry)) = open.pop() {
-        let (indent, name) = ("  ".repeat(depth), escape_markdown(entry["name"].as_str()?));
+        let indent = "  ".repeat(depth);
+        let name = escape_markdown(entry["name"].as_str()?);
         lines.push(format!(
             "{indent}- {name}{}",
             if has_children(entry) { "/" } else { "" }
@@ -94,7 +95,7 @@ fn tree(entries: &[Value]) -> Option<String> {
 /// A table with a single cell, as a sentence: `[{"orders": 12}]`.
 fn single_value(rows: &[Value]) -> Option<String> {
     let [Value::Object(row)] = rows else { return None };
-    sentence(row).filter(|_| row.len() == 1)
+    if row.len() == 1 { sentence(row) } else { None }
 }
 
 /// Several paths, one a line, as a numbered list: "open the second one" refers to it.
@@ -132,15 +133,17 @@ fn wrapped_rows(object: &Map<String, Value>) -> Option<String> {
         .filter(is_news)
         .map(|(name, value)| format!("{}: {}", label(name), plain(value)));
     let others: Vec<String> = others.collect();
-    Some(match others.is_empty() {
-        true => table,
-        false => format!("{table}\n\n{}.", capitalised(&others.join(", "))),
+    Some(if others.is_empty() {
+        table
+    } else {
+        format!("{table}\n\n{}.", capitalised(&others.join(", ")))
     })
 }
 
 /// What is in a folder, as file servers list it.
 fn listing(text: &str) -> Option<String> {
-    let (mut folders, mut files) = (Vec::new(), Vec::new());
+    let mut folders = Vec::new();
+    let mut files = Vec::new();
     for line in text.lines().filter(|line| !line.trim().is_empty()) {
         match line.trim().split_once("] ")? {
             ("[DIR", name) => folders.push(escape_markdown(name.trim())),
@@ -151,7 +154,8 @@ fn listing(text: &str) -> Option<String> {
     if folders.len() + files.len() > FILES_MAX {
         let line = |name: &String| format!("- {name}");
         let names: Vec<String> = folders.iter().chain(&files).map(line).collect();
-        let (folders, files) = (counted(folders.len(), "folder"), counted(files.len(), "file"));
+        let folders = counted(folders.len(), "folder");
+        let files = counted(files.len(), "file");
         return Some(format!("{folders} and {files}:\n\n{}", names.join("\n")));
     }
     let listed = |names: &[String], noun: &str| {

@@ -124,7 +124,8 @@ impl Candidate {
 
     /// Works out how likely the tool is meant.
     pub fn estimate(&mut self) {
-        let (reading, lead) = (&self.reading, self.lead);
+        let reading = &self.reading;
+        let lead = self.lead;
         let known = (reading.subjects + reading.typed).min(3) as f32;
         let unplaced = reading.unplaced_words.min(4) as f32;
         let logit = 1.3 * lead.clamp(-LEAD_MAX, LEAD_MAX) + 0.4 * known
@@ -137,7 +138,8 @@ impl Candidate {
     /// Whether the message is about the tool, and does not just share a word with it. `is_alone`: no other tool shares one; `is_only`:
     /// there is no other tool.
     fn is_near(&self, is_alone: bool, is_only: bool) -> bool {
-        let (reading, ranked) = (&self.reading, &self.ranked);
+        let reading = &self.reading;
+        let ranked = &self.ranked;
         if &*ranked.tool.server == SERVER_NAME {
             return self.is_named_if_built_in()
                 && (reading.unplaced_words == 0 || (reading.named > 0 && reading.unplaced_words < 2));
@@ -189,7 +191,8 @@ impl Choice {
         candidates.sort_by(|a, b| b.fit.total_cmp(&a.fit));
         let lead = |one: &Candidate| {
             let is_rival = |other: &&Candidate| {
-                let (own, others) = (&one.reading, &other.reading);
+                let own = &one.reading;
+                let others = &other.reading;
                 // "What time is it?" names `get_time`, and neither names nor fills `convert_time`.
                 let is_weaker =
                     own.unsaid == 0 && others.unsaid > 0 && others.missing.len() > own.missing.len();
@@ -197,9 +200,10 @@ impl Choice {
             };
             let rival = candidates.iter().find(is_rival);
             let lead = rival.map_or(LEAD_MAX, |rival| one.fit - rival.fit);
-            match candidates.iter().any(|other| one.is_matched_by(other)) {
-                true => lead.min(0.0),
-                false => lead,
+            if candidates.iter().any(|other| one.is_matched_by(other)) {
+                lead.min(0.0)
+            } else {
+                lead
             }
         };
         let leads: Vec<f32> = candidates.iter().map(lead).collect();

@@ -51,7 +51,8 @@ pub(crate) async fn answer(ask: &Ask<'_>, planner: &dyn Planner) -> Option<Route
             is_certain: true,
         });
     }
-    let (question, node) = (Question::read(&ask.sentence)?, ask.tools.node);
+    let question = Question::read(&ask.sentence)?;
+    let node = ask.tools.node;
     let mut known = Known {
         earlier: ask.memo.lasting.clone(),
         ..Known::default()
@@ -96,7 +97,8 @@ pub(crate) async fn answer(ask: &Ask<'_>, planner: &dyn Planner) -> Option<Route
             is_certain: false,
         });
     }
-    let (tool, reading) = (&first.ranked.tool, &first.reading);
+    let tool = &first.ranked.tool;
+    let reading = &first.reading;
     let mut route = offers::ranked_route(&choice, first, Decision::Call);
     route.planner = kind;
     route.why.extend(note.map(|note| format!(" Note: {note}.")));
@@ -106,9 +108,10 @@ pub(crate) async fn answer(ask: &Ask<'_>, planner: &dyn Planner) -> Option<Route
     Some(Routed {
         is_certain: (reading.acts && reading.unplaced.is_empty())
             || (reading.is_complete() && (is_named || reading.typed > 0)),
-        outcome: match reading.is_complete() {
-            true => offers::calls(tool, reading, route),
-            false => offers::form(tool, reading, route),
+        outcome: if reading.is_complete() {
+            offers::calls(tool, reading, route)
+        } else {
+            offers::form(tool, reading, route)
         },
     })
 }
@@ -124,16 +127,18 @@ fn by_name(ask: &Ask<'_>) -> Option<Outcome> {
         tool.name == name || name.split_once('/') == Some((&tool.server, &tool.name))
     };
     let tool = only(ask.tools.node.tools().iter().filter(is_it))?;
-    let (none, subject) = (Arguments::new(), "this tool");
+    let none = Arguments::new();
+    let subject = "this tool";
     let missing = form::of(tool, &none, 1.0).missing;
-    Some(match missing.is_empty() {
-        true => Outcome::calls(vec![asking::call(tool, none, subject)]),
-        false => Outcome::form(
+    Some(if missing.is_empty() {
+        Outcome::calls(vec![asking::call(tool, none, subject)])
+    } else {
+        Outcome::form(
             arguments::ask_for(&tool.input_schema.read(), &missing),
             tool,
             none,
             subject,
-        ),
+        )
     })
 }
 
@@ -205,7 +210,9 @@ async fn by_model(
             .unplaced
             .retain(|part| analysis::terms(part).iter().any(|term| !written.contains(term)));
         reading.unplaced_words = reading.unplaced_words.min(reading.unplaced.len());
-        (reading.arguments, reading.sources, reading.missing) = (filled.arguments, filled.sources, missing);
+        reading.arguments = filled.arguments;
+        reading.sources = filled.sources;
+        reading.missing = missing;
         first.estimate();
     }
     Some((filled.planner, filled.note))

@@ -103,12 +103,13 @@ fn ignored(reading: &Reading) -> String {
         .chain(further)
         .map(String::as_str)
         .collect();
-    match parts.is_empty() {
-        true => String::new(),
-        false => format!(
+    if parts.is_empty() {
+        String::new()
+    } else {
+        format!(
             "I ignored “{}”. ",
             escape_markdown(&shortened(&parts.join("”, “"), UNPLACED_CHARS_MAX))
-        ),
+        )
     }
 }
 
@@ -166,9 +167,10 @@ pub fn choice(choice: &Choice, offered: &[&Candidate]) -> Option<Outcome> {
             "Reply with a number, or ask in other words.",
         ),
     };
-    let (status, decision) = match is_tied {
-        true => (TurnStatus::ArgumentNeeded, Decision::Ask),
-        false => (TurnStatus::NothingFits, Decision::OfferNearest),
+    let (status, decision) = if is_tied {
+        (TurnStatus::ArgumentNeeded, Decision::Ask)
+    } else {
+        (TurnStatus::NothingFits, Decision::OfferNearest)
     };
     let ending = Ending {
         route: Some(ranked_route(choice, first, decision)),

@@ -17,7 +17,8 @@ const SHORT_WORDS_MAX: usize = 4;
 /// Whether a message approves or denies; nothing if it is about something else, or says both.
 pub fn consent(message: &str) -> Option<bool> {
     let sentence = Sentence::exact(message, &Zoned::default());
-    let (mut said, mut at) = (None, 0);
+    let mut said = None;
+    let mut at = 0;
     while at < sentence.words.len() {
         let rules = [("yes", Some(true)), ("no", Some(false)), ("beside_consent", None)];
         let ends = rules
@@ -27,7 +28,8 @@ pub fn consent(message: &str) -> Option<bool> {
         if said.zip(says).is_some_and(|(said, says)| said != says) {
             return None;
         }
-        (said, at) = (says.or(said), end);
+        said = says.or(said);
+        at = end;
     }
     said.filter(|_| !message.trim_end().ends_with('?'))
 }
@@ -101,14 +103,16 @@ fn chosen<'a>(reply: &Sentence, turn: &'a Turn) -> Option<&'a ToolOffer> {
 /// The form with the values of a reply. A short reply that is no value stays without a place, so that the question is asked again.
 fn supplied(reply: &Sentence, tool: &ToolDocument, form: &Reading) -> Option<Reading> {
     let reply = &reply.part(FORMS.longest("before_value", reply, 0).unwrap_or(0)..reply.words.len());
-    let (question, input_schema) = (Question::read(reply)?, tool.input_schema.read());
+    let question = Question::read(reply)?;
+    let input_schema = tool.input_schema.read();
     let mut given = form.arguments.clone();
     given.retain(|name, _| !form.missing.contains(name));
     let slots = Slot::all(&input_schema, tool);
     let slot = slots
         .iter()
         .find(|slot| form.missing.iter().any(|name| name == slot.parameter.name))?;
-    let (agrees, is_short) = (consent(&reply.text), question.count() <= SHORT_WORDS_MAX);
+    let agrees = consent(&reply.text);
+    let is_short = question.count() <= SHORT_WORDS_MAX;
     let is_message = slot.role == Role::Prose && slot.follows("saying");
     let is_request = ((question.asks || reply.text.trim_end().ends_with('?')) && !is_message)
         || (question.count() > 1 && WORDS.requesting.has(question.word(0)))

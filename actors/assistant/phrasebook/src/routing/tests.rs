@@ -91,7 +91,9 @@ fn question_vectors(model: &mut EmbeddingModel, question: &str) -> Option<QueryV
 
 /// No call is wrong, and most tools are found.
 fn check_examples(index: &ToolIndex, mut model: Option<EmbeddingModel>) {
-    let (mut called, mut found, mut shown) = (0, 0, String::new());
+    let mut called = 0;
+    let mut found = 0;
+    let mut shown = String::new();
     let mut wrong = Vec::new();
     for line in include_str!("../../../router/src/testdata/examples.jsonl").lines() {
         let example: Example = serde_json::from_str(line).unwrap();
@@ -171,7 +173,9 @@ const FOREIGN: [(&str, &str); 12] = [
 #[ignore = "needs the model files; run with TROUPE_MODELS=DIR and --ignored"]
 fn questions_in_other_languages_find_their_tools() {
     let (index, mut model) = with_vectors(OwnModel::Multilingual, "../languages");
-    let (mut first, mut near, mut shown) = (0, 0, String::new());
+    let mut first = 0;
+    let mut near = 0;
+    let mut shown = String::new();
     for (question, wanted) in FOREIGN {
         let vectors = question_vectors(&mut model, question);
         let query = Query::new(question, vectors).by_who_knows_languages(model.knows_languages());

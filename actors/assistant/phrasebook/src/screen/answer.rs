@@ -21,14 +21,21 @@ pub fn answer(question: &str, context: &ScreenContext, now: Timestamp) -> Option
     let wish = read(question)?;
     let is_blank = context.tree.is_empty() && context.text.is_empty();
     let asks_for_name = wish.kind.is_none() && (wish.title || wish.address);
-    let unread = context.unread.as_ref().filter(|_| is_blank && !asks_for_name);
+    let unread = if is_blank && !asks_for_name {
+        context.unread.as_ref()
+    } else {
+        None
+    };
     let said = match (unread, wish.kind) {
         (Some(reason), _) => format!("The text on the screen cannot be read: {reason}"),
         (None, Some(kind)) => of_elements(kind, &wish, context)?,
-        (None, None) if wish.title => match context.title.is_empty() {
-            true => "The page has no title.".to_owned(),
-            false => format!("The title is {}.", quoted(&context.title)),
-        },
+        (None, None) if wish.title => {
+            if context.title.is_empty() {
+                "The page has no title.".to_owned()
+            } else {
+                format!("The title is {}.", quoted(&context.title))
+            }
+        }
         (None, None) if wish.address => format!("The address is {}.", context.url.as_ref()?),
         (None, None) if wish.about.is_empty() => overview(context),
         (None, None) => passage(&wish.about, context)?,
@@ -51,9 +58,10 @@ fn of_elements(kind: Kind, wish: &Wish, context: &ScreenContext) -> Option<Strin
     let elements = elements(context);
     // In a picture, buttons cannot be distinguished from other text.
     let is_picture = !elements.is_empty() && elements.iter().all(|element| element.role == "text");
-    let (word, roles) = match is_picture {
-        true => ("text", &["text"][..]),
-        false => (kind.word(), kind.roles()),
+    let (word, roles) = if is_picture {
+        ("text", &["text"][..])
+    } else {
+        (kind.word(), kind.roles())
     };
     let mut fitting: Vec<&ScreenElement> = elements
         .iter()
@@ -124,9 +132,12 @@ fn of_elements(kind: Kind, wish: &Wish, context: &ScreenContext) -> Option<Strin
 
 /// The elements of a context. For a picture with recognised text, the lines from top to bottom.
 fn elements(context: &ScreenContext) -> Cow<'_, [ScreenElement]> {
-    let Some(written) = context.ocr.as_ref().filter(|_| context.tree.is_empty()) else {
+    let Some(written) = context.ocr.as_ref() else {
         return Cow::Borrowed(&context.tree);
     };
+    if !context.tree.is_empty() {
+        return Cow::Borrowed(&context.tree);
+    }
     let lines = written.lines().map(str::trim).filter(|line| !line.is_empty());
     let line = |(id, line): (usize, &str)| ScreenElement {
         id: id as u32,
@@ -173,7 +184,8 @@ fn at<'a>(place: ScreenRegion, elements: &[&'a ScreenElement]) -> Option<&'a Scr
             all().fold(f64::NEG_INFINITY, f64::max),
         )
     };
-    let (across, down) = (range(|middles| middles.0), range(|middles| middles.1));
+    let across = range(|middles| middles.0);
+    let down = range(|middles| middles.1);
     let distance = |sought: Option<i8>, at: f64, (least, most): (f64, f64)| {
         let share = (at - least) / (most - least).max(1.0);
         sought.map_or(0.0, |sought| {
@@ -194,9 +206,10 @@ fn overview(context: &ScreenContext) -> String {
         (false, None) => format!("You are looking at {}.", quoted(&context.title)),
         (true, _) => String::new(),
     };
-    let written = match context.text.is_empty() {
-        false => &context.text,
-        true => context.ocr.as_deref().unwrap_or_default(),
+    let written = if context.text.is_empty() {
+        context.ocr.as_deref().unwrap_or_default()
+    } else {
+        &context.text
     };
     if !written.is_empty() {
         text.push_str(&format!(" It says: {}", beginning(written, QUOTED_CHARS_MAX)));
@@ -233,16 +246,17 @@ fn passage(about: &[String], context: &ScreenContext) -> Option<String> {
             .iter()
             .filter_map(|word| lower.find(word.as_str()).map(|at| lower[..at].chars().count()))
             .collect();
-        let Some(first) = found.iter().min().filter(|_| 2 * found.len() > about.len()) else {
+        let Some(first) = found.iter().min() else {
             continue;
         };
+        if 2 * found.len() <= about.len() {
+            continue;
+        }
         let from = first.saturating_sub(AROUND_CHARS);
         let to = (first + 2 * AROUND_CHARS).min(chars.len());
         let piece: String = chars[from..to].iter().collect();
-        let (before, after) = (
-            if from > 0 { "…" } else { "" },
-            if to < chars.len() { "…" } else { "" },
-        );
+        let before = if from > 0 { "…" } else { "" };
+        let after = if to < chars.len() { "…" } else { "" };
         return Some(format!("It says: “{before}{}{after}”", piece.trim()));
     }
     None

@@ -29,7 +29,8 @@ struct Sum {
 }
 
 pub async fn answer(ask: &Ask<'_>) -> Option<Outcome> {
-    let (message, now) = (ask.sentence.whole(), &ask.sentence.now);
+    let message = ask.sentence.whole();
+    let now = &ask.sentence.now;
     let sentence = Sentence::exact(&spaced(message), now);
     if sentence.words.len() > WORDS_MAX || ask.sentence.words.iter().any(|word| groups(&word.lower) > 2) {
         return None;
@@ -77,7 +78,8 @@ fn left_before(ask: &Ask<'_>) -> Terms {
 fn read(sentence: &Sentence, reader: &mut Reader<'_>, may_be_bare: bool) -> Option<Sum> {
     let is_question = |recipe: &Recipe| recipe.reads == Reads::Question && (may_be_bare || !recipe.is_bare);
     FORMS.matching_if(sentence, is_question).iter().find_map(|found| {
-        let (term, to) = (reader.term(found)?, found.value("to"));
+        let term = reader.term(found)?;
+        let to = found.value("to");
         let is_sum = match to {
             Some(_) => listed("unit", term.unit.as_deref()?, &sentence.now).is_some(),
             None => found.value("a").is_none() || values::number(&term.text).is_none(),
@@ -156,7 +158,8 @@ async fn told(ask: &Ask<'_>, mut sum: Sum) -> Outcome {
 
 /// The last question with the measure of the message: "a 60 minute ride" for "and for an hour?" after "a 30 minute ride".
 pub async fn with_other_measure(ask: &Ask<'_>) -> Option<String> {
-    let (question, now) = (&ask.memo.question, &ask.sentence.now);
+    let question = &ask.memo.question;
+    let now = &ask.sentence.now;
     let message = Sentence::exact(&spaced(ask.sentence.whole()), now);
     let readings = FORMS.matching_if(&message, |recipe| recipe.reads == Reads::Measure);
     let (number, from) = readings

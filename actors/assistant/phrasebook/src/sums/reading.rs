@@ -167,7 +167,8 @@ impl<'a> Reader<'a> {
         let mut text = pieces.next()?.to_owned();
         for piece in pieces {
             let (name, rest) = piece.split_once('}')?;
-            let (slot, count) = (found.values(name).get(nth).copied(), found.values("a").len());
+            let slot = found.values(name).get(nth).copied();
+            let count = found.values("a").len();
             let is_alone = template.len() == name.len() + 2 && found.recipe.each.is_none();
             let part = match name {
                 "a" | "b" => Some(self.amount(slot?)?),
@@ -218,12 +219,15 @@ fn changes_nothing(text: &str, now: &Zoned) -> bool {
 }
 
 fn times(found: &Found<'_, Recipe>, now: &Zoned) -> Option<String> {
-    let (number, from, per) = (found.value("n")?, found.value("from")?, found.value("per")?);
+    let number = found.value("n")?;
+    let from = found.value("from")?;
+    let per = found.value("per")?;
     let times = match in_periods(number, from, per, now) {
         Some(periods) => periods,
         None if singular(from) == singular(per) => number.to_owned(),
         None => {
-            let (from, per) = (listed("unit", from, now)?, listed("unit", per, now)?);
+            let from = listed("unit", from, now)?;
+            let per = listed("unit", per, now)?;
             format!("(({}) ÷ ({}))", with_unit(number, from), with_unit("1", per))
         }
     };
@@ -261,7 +265,9 @@ pub fn listed(list: &str, text: &str, now: &Zoned) -> Option<&'static str> {
 
 /// A text with spaces between numbers, signs and words.
 pub fn spaced(text: &str) -> String {
-    let (mut spaced, mut before, mut letters) = (String::new(), ' ', text.chars().peekable());
+    let mut spaced = String::new();
+    let mut before = ' ';
+    let mut letters = text.chars().peekable();
     while let Some(letter) = letters.next() {
         let is_hyphen = letter == '-'
             && before.is_alphabetic()

@@ -49,19 +49,21 @@ impl Source for Document<'_> {
 
 /// The tables of these documents. Without any, those of all documents, or of the ones that a search finds if there are many.
 pub async fn tables<'a>(ask: &Ask<'a>, ids: &[String], tables_max: usize) -> Result<Vec<Table<'a>>, Unread> {
-    let Some(tool) = ask
-        .tools
-        .built_in("query_tables")
-        .filter(|_| !ids.is_empty() || ask.tools.node.has_document(None))
-    else {
+    let Some(tool) = ask.tools.built_in("query_tables") else {
         return Ok(Vec::new());
     };
+    if !(!ids.is_empty() || ask.tools.node.has_document(None)) {
+        return Ok(Vec::new());
+    }
     let mut ids = ids.to_vec();
     if ids.is_empty() {
         let all = ask.tools.read(&tool, &[]).await?;
         let tables = of_listing(ask, &tool, &all.result);
         let is_all = all.result["_meta"][LISTING]["truncated"] != true && tables.len() <= tables_max;
-        let Some(search) = ask.tools.built_in("search_documents").filter(|_| !is_all) else {
+        if is_all {
+            return Ok(tables);
+        }
+        let Some(search) = ask.tools.built_in("search_documents") else {
             return Ok(tables);
         };
         let found = ask
@@ -109,10 +111,8 @@ fn of_listing<'a>(ask: &Ask<'a>, tool: &Arc<ToolDocument>, result: &Value) -> Ve
         Some((table["table"].as_str()?.to_owned(), Value::Object(passage)))
     };
     let of_document = |tables: &[Value]| {
-        let (id, passages) = (
-            tables[0]["document_id"].clone(),
-            tables.iter().filter_map(passage).collect(),
-        );
+        let id = tables[0]["document_id"].clone();
+        let passages = tables.iter().filter_map(passage).collect();
         let source: Arc<dyn Source + 'a> = Arc::new(Document {
             tools: ask.tools,
             tool: Arc::clone(tool),

@@ -36,7 +36,9 @@ const OTHERS_MAX: usize = 2;
 
 pub async fn answer(ask: &Ask<'_>) -> Option<Outcome> {
     let last: Option<Last> = ask.memo.own(SUBJECT);
-    if let Some(last) = last.filter(|_| FORMS.longest("follow_up", &ask.sentence, 0).is_some()) {
+    if let Some(last) = last
+        && FORMS.longest("follow_up", &ask.sentence, 0).is_some()
+    {
         return follow_up(ask, last).await;
     }
     if !(1..=WORDS_MAX).contains(&ask.sentence.words.len()) {
@@ -51,7 +53,7 @@ pub async fn answer(ask: &Ask<'_>) -> Option<Outcome> {
     let (tables, unread) = elsewhere(ask).await;
     among(ask, tables)
         .await
-        .or(unread.filter(|_| asks_for_figure(ask)))
+        .or(if asks_for_figure(ask) { unread } else { None })
 }
 
 /// The same for the tables of these documents alone. It must not call `search_documents`, which calls this.
@@ -78,7 +80,8 @@ async fn attached<'a>(ask: &Ask<'a>) -> Vec<Table<'a>> {
 
 /// The tables on servers and in documents, and the answer for a source that cannot be read.
 async fn elsewhere<'a>(ask: &'a Ask<'a>) -> (Vec<Table<'a>>, Option<Outcome>) {
-    let (mut tables, mut unread) = (Vec::new(), None);
+    let mut tables = Vec::new();
+    let mut unread = None;
     for found in [
         Box::pin(sources::tables(ask)).await,
         documents::tables(ask, &[], TABLES_MAX).await,
@@ -105,7 +108,8 @@ fn asks_for_figure(ask: &Ask<'_>) -> bool {
 pub async fn among(ask: &Ask<'_>, mut tables: Vec<Table<'_>>) -> Option<Outcome> {
     tables.sort_by_key(|table| !table.is_named);
     tables.truncate(TABLES_MAX);
-    let (mut found, mut refusal) = (Vec::new(), None);
+    let mut found = Vec::new();
+    let mut refusal = None;
     for table in &mut tables {
         if let Err(unread) = table.survey(&ask.sentence).await {
             refusal = refusal.or((table.is_named || table.is_alone).then(|| unread.into()));
@@ -136,7 +140,8 @@ pub async fn among(ask: &Ask<'_>, mut tables: Vec<Table<'_>>) -> Option<Outcome>
         let sheet = |table: &&Table<'_>| lacks_column && is_only_sheet(table);
         let named = named.or(tables.iter().find(sheet));
         let too_hard = |table: &Table<'_>| {
-            let (origin, offer) = (escape_markdown(&table.origin), offer(table));
+            let origin = escape_markdown(&table.origin);
+            let offer = offer(table);
             format!(
                 "This question about {origin} is too hard for me: I did not understand all of its words. {offer}"
             )
@@ -227,7 +232,8 @@ async fn in_any_words(ask: &Ask<'_>, table: &Table<'_>, tables: &[Table<'_>]) ->
 }
 
 async fn attempt(ask: &Ask<'_>, table: &Table<'_>, tables: &[Table<'_>]) -> Attempt {
-    let (attempt, sentence) = (Box::pin(recipes::answer(ask, table, tables)).await, &ask.sentence);
+    let attempt = Box::pin(recipes::answer(ask, table, tables)).await;
+    let sentence = &ask.sentence;
     if !matches!(attempt, Err(Miss::Unfit)) {
         return attempt;
     }

@@ -42,7 +42,9 @@ pub async fn answer(ask: &Ask<'_>, plain: &Sentence, typed: &Sentence) -> Option
 }
 
 fn in_english(sum: &Sentence, language: &Language) -> String {
-    let (signs, mut words, mut at) = (format!("{}_signs", language.code), vec!["what is".to_owned()], 0);
+    let signs = format!("{}_signs", language.code);
+    let mut words = vec!["what is".to_owned()];
+    let mut at = 0;
     while let Some(word) = sum.words.get(at) {
         let sign = FORMS.entry(&signs, sum, at);
         words.push(sign.map_or_else(|| with_decimal_point(&word.lower), |(sign, _)| sign.to_owned()));
@@ -57,8 +59,9 @@ fn with_decimal_point(word: &str) -> String {
         .split('.')
         .skip(1)
         .all(|group| group.chars().take_while(char::is_ascii_digit).count() == 3);
-    match are_thousands && !word.starts_with("0.") {
-        true => word.replace('.', "").replace(',', "."),
-        false => word.to_owned(),
+    if are_thousands && !word.starts_with("0.") {
+        word.replace('.', "").replace(',', ".")
+    } else {
+        word.to_owned()
     }
 }

@@ -55,7 +55,8 @@ pub async fn answer(ask: &Ask<'_>) -> Option<Outcome> {
 
 /// The kind of a message that consists of the phrases of a language.
 fn kind(sentence: &Sentence, language: &str) -> Option<&'static str> {
-    let (mut said, mut at) = (Vec::new(), 0);
+    let mut said = Vec::new();
+    let mut at = 0;
     while let Some(word) = sentence.words.get(at) {
         let is_sign = !word.lower.contains(char::is_alphanumeric);
         let (kind, end) = if is_sign {

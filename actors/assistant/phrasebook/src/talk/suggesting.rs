@@ -91,7 +91,8 @@ impl Suggestion {
 
 /// Questions that work, each with another server.
 fn examples(ask: &Ask<'_>) -> Vec<String> {
-    let (mut examples, mut servers) = (Vec::new(), Vec::new());
+    let mut examples = Vec::new();
+    let mut servers = Vec::new();
     for suggestion in &KNOWN.suggestions {
         if examples.len() < EXAMPLES_MAX
             && !suggestion.question.contains("{file}")
@@ -110,9 +111,10 @@ pub async fn suggestions(ask: &Ask<'_>, asked: &[String]) -> Vec<String> {
     let Some(last) = asked.last() else {
         return examples(ask);
     };
-    let mut found = match last.len() <= QUESTION_BYTES_MAX {
-        true => following(ask, last),
-        false => Vec::new(),
+    let mut found = if last.len() <= QUESTION_BYTES_MAX {
+        following(ask, last)
+    } else {
+        Vec::new()
     };
     if found.is_empty() {
         found = examples(ask);
@@ -129,10 +131,19 @@ fn following(ask: &Ask<'_>, question: &str) -> Vec<String> {
     let place = places::places(question)
         .pop()
         .map(|place| capitalised(&place.name));
-    let (mut found, mut elsewhere) = (Vec::new(), Vec::new());
+    let mut found = Vec::new();
+    let mut elsewhere = Vec::new();
     for suggestion in &KNOWN.suggestions {
-        let file = file.as_ref().filter(|_| suggestion.question.contains("{file}"));
-        let place = place.as_ref().filter(|_| !suggestion.place.is_empty());
+        let file = if suggestion.question.contains("{file}") {
+            file.as_ref()
+        } else {
+            None
+        };
+        let place = if !suggestion.place.is_empty() {
+            place.as_ref()
+        } else {
+            None
+        };
         if file.or(place).is_none() || suggestion.server(ask).is_none() {
             continue;
         }

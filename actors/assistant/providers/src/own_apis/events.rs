@@ -29,7 +29,11 @@ pub(super) struct RawEvents {
 impl RawEvents {
     pub fn take(&mut self, data: &str) {
         self.bytes += data.len();
-        let event = Some(data).filter(|_| self.bytes <= ANSWER_BYTES_MAX);
+        let event = if self.bytes <= ANSWER_BYTES_MAX {
+            Some(data)
+        } else {
+            None
+        };
         let Some(event) = event.and_then(|data| serde_json::from_str::<Value>(data).ok()) else {
             return;
         };
@@ -120,10 +124,8 @@ impl RawEvents {
         }
         let mut usage = TokenUsage::deserialize(Value::Object(self.counts.clone())).unwrap_or_default();
         // Anthropic counts these apart from the input.
-        let (read, written) = (
-            count("cache_read_input_tokens"),
-            count("cache_creation_input_tokens"),
-        );
+        let read = count("cache_read_input_tokens");
+        let written = count("cache_creation_input_tokens");
         usage.add(TokenUsage {
             input_tokens: read.saturating_add(written),
             cached_input_tokens: read,

@@ -11,7 +11,8 @@ pub(super) fn messages(dialogue: &Dialogue<'_>) -> Vec<Value> {
     let text = |text: &str| json!({"type": "text", "text": text});
     let call = |call: &Call<'_>| json!({"type": "tool_use", "id": call.id, "name": call.name, "input": call.arguments});
     let result = |call: &Call<'_>| json!({"type": "tool_result", "tool_use_id": call.id, "content": blocks(&call.result), "is_error": call.is_error});
-    let (mut messages, mut last_reply) = (Vec::new(), 0);
+    let mut messages = Vec::new();
+    let mut last_reply = 0;
     for step in &dialogue.steps {
         match step {
             Step::User(content) => messages.push(json!({"role": "user", "content": blocks(content)})),

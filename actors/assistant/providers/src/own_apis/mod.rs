@@ -133,7 +133,7 @@ fn take_end(
             ContentPart::ToolCall(call) => {
                 // Only Gemini signs calls; genai lists each signature twice.
                 let signature = call.thought_signatures.into_iter().flatten().next();
-                let signature = signature.filter(|_| api == ModelApi::Gemini);
+                let signature = if api == ModelApi::Gemini { signature } else { None };
                 thoughts.retain(
                     |thought| !matches!(thought, Thought::Signature(own) if Some(own) == signature.as_ref()),
                 );

@@ -143,8 +143,9 @@ fn result(call: &Call<'_>) -> ContentPart {
 
 /// Gemini gets only its own IDs; it matches other results by their order.
 fn id(call: &Call<'_>) -> String {
-    match call.has_native_id {
-        true => call.id.clone(),
-        false => String::new(),
+    if call.has_native_id {
+        call.id.clone()
+    } else {
+        String::new()
     }
 }

@@ -26,12 +26,13 @@ fn object(given: Arguments, members: &Members, reader: Reader<'_>, depth: usize)
     let names = names::of_properties(members);
     let mut restored = Map::with_capacity(given.len());
     for (name, given) in given {
-        let own = match properties.contains_key(&name) {
-            true => Some(name.as_str()),
-            false => names
+        let own = if properties.contains_key(&name) {
+            Some(name.as_str())
+        } else {
+            names
                 .iter()
                 .find(|(accepted, _)| *accepted == name)
-                .map(|(_, own)| *own),
+                .map(|(_, own)| *own)
         };
         let Some(own) = own else {
             restored.insert(name, given);
@@ -66,9 +67,9 @@ fn value(given: Value, schema: &Value, reader: Reader<'_>, depth: usize) -> Valu
             let whole = number
                 .as_f64()
                 .filter(|value| value.fract() == 0.0 && value.abs() < 9e15);
-            match whole.filter(|_| number.is_f64()) {
-                Some(whole) => Value::from(whole as i64),
-                None => Value::Number(number),
+            match whole {
+                Some(whole) if number.is_f64() => Value::from(whole as i64),
+                _ => Value::Number(number),
             }
         }
         given => given,

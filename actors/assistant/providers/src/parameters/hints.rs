@@ -29,7 +29,7 @@ fn hints(members: &Members, kind: Option<Kind>, written: &str) -> Vec<String> {
         (!text.is_empty() && text.len() <= VALUE_CHARS_MAX).then_some(text)
     };
     let is_number = matches!(kind, Some(Kind::Integer | Kind::Number));
-    if let Some(format) = text("format").filter(|_| !is_number) {
+    if !is_number && let Some(format) = text("format") {
         hints.push(format!("format {format}"));
     }
     if let Some(pattern) = text("pattern") {
@@ -70,11 +70,18 @@ fn hints(members: &Members, kind: Option<Kind>, written: &str) -> Vec<String> {
 fn range(members: &Members, [lowest, highest]: [&str; 2], unit: &str) -> Option<String> {
     // In draft 4 the exclusive bounds were no numbers, but said whether the others are excluded.
     let number = |keyword: &str| members.get(keyword).filter(|value| value.is_number());
-    let (low, high) = (number(lowest), number(highest));
+    let low = number(lowest);
+    let high = number(highest);
     if let (Some(low), Some(high)) = (low, high) {
         return Some(format!("{low} to {high}{unit}"));
     }
-    let exclusive = |keyword| number(keyword).filter(|_| lowest == "minimum");
+    let exclusive = |keyword| {
+        if lowest == "minimum" {
+            number(keyword)
+        } else {
+            None
+        }
+    };
     let low = match (low, exclusive("exclusiveMinimum")) {
         (Some(low), _) => Some(format!("at least {low}")),
         (None, low) => low.map(|low| format!("more than {low}")),

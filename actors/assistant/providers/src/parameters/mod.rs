@@ -66,9 +66,10 @@ pub(super) fn accepted_everywhere(schema: &Value, free_objects: FreeObjects) -> 
     };
     let members = whole(writer.reader);
     let is_object = matches!(Kind::of(&members), None | Some(Kind::Object));
-    let properties = match is_object {
-        true => writer.properties(&members, 0),
-        false => None,
+    let properties = if is_object {
+        writer.properties(&members, 0)
+    } else {
+        None
     };
     match (properties, free_objects) {
         (Some((properties, required)), _) => Some(object(properties, &required)),
@@ -122,7 +123,8 @@ impl Writer<'_> {
             let says_so = property.get("required") == Some(&Value::Bool(true));
             says_so || listed.is_some_and(|names| names.iter().any(|other| other == name))
         };
-        let (mut written, mut required) = (Members::new(), Vec::new());
+        let mut written = Members::new();
+        let mut required = Vec::new();
         for (accepted, own) in names::of_properties(members) {
             let property = &properties[own];
             if *property == false {
@@ -139,9 +141,12 @@ impl Writer<'_> {
     fn schema(&mut self, schema: &Value, depth: usize) -> Value {
         let mut followed = Vec::new();
         let members = self.reader.members(schema, &mut followed);
-        self.followed_by(followed, |writer, is_repeated| match is_repeated {
-            true => writer.value(&without_parts(members), depth),
-            false => writer.one_of(members, depth),
+        self.followed_by(followed, |writer, is_repeated| {
+            if is_repeated {
+                writer.value(&without_parts(members), depth)
+            } else {
+                writer.one_of(members, depth)
+            }
         })
     }
 
@@ -233,9 +238,10 @@ impl Writer<'_> {
             None => return described(self.anything(), &description),
             Some(Kind::Text) => {
                 let texts = texts(members);
-                match texts.is_empty() {
-                    true => json!({ "type": "string" }),
-                    false => json!({ "type": "string", "enum": texts }),
+                if texts.is_empty() {
+                    json!({ "type": "string" })
+                } else {
+                    json!({ "type": "string", "enum": texts })
                 }
             }
             Some(Kind::Integer) => json!({ "type": "integer" }),
@@ -243,9 +249,10 @@ impl Writer<'_> {
             Some(Kind::Boolean) => json!({ "type": "boolean" }),
             Some(Kind::Array) => json!({ "type": "array", "items": self.items(members, depth, is_deep) }),
             Some(Kind::Object) => {
-                let properties = match is_deep {
-                    true => None,
-                    false => self.properties(members, depth),
+                let properties = if is_deep {
+                    None
+                } else {
+                    self.properties(members, depth)
                 };
                 match (properties, self.free_objects) {
                     (Some((properties, required)), _) => object(properties, &required),
@@ -301,7 +308,9 @@ fn without_parts(mut members: Members) -> Members {
 
 /// Alternatives with a description, which some endpoints accept nowhere but in an alternative.
 fn described(mut alternatives: Vec<Value>, description: &str) -> Value {
-    if let Some(first) = alternatives.first_mut().filter(|_| !description.is_empty()) {
+    if let Some(first) = alternatives.first_mut()
+        && !description.is_empty()
+    {
         first["description"] = match first.get("description").and_then(Value::as_str) {
             Some(own) => json!(format!("{description}: {own}")),
             None => json!(description),

@@ -40,7 +40,8 @@ fn an_object_always_has_properties() {
 
 #[test]
 fn combinations_at_the_top_are_merged() {
-    let (id, name) = (json!({ "type": "integer" }), json!({ "type": "string" }));
+    let id = json!({ "type": "integer" });
+    let name = json!({ "type": "string" });
     let branches = json!([
         { "properties": { "id": id, "zone": name }, "required": ["id", "zone"] },
         { "$ref": "#/$defs/ByName" },
@@ -231,7 +232,9 @@ impl Author {
             }
             _ => self.object(depth),
         };
-        if let Some(members) = schema.as_object_mut().filter(|_| self.0.bool()) {
+        if let Some(members) = schema.as_object_mut()
+            && self.0.bool()
+        {
             members.insert(
                 "description".to_owned(),
                 json!("What it is for. ".repeat(self.0.usize(1..90))),

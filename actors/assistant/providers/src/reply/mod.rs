@@ -204,7 +204,8 @@ impl Assembly {
         arguments: Value,
         signature: Option<Value>,
     ) {
-        let (name, arguments) = (Some(name), Some(arguments));
+        let name = Some(name);
+        let arguments = Some(arguments);
         self.take_call(CallPiece {
             index: None,
             id,
@@ -247,7 +248,8 @@ impl Assembly {
         // The last count comes with the ending.
         let written = tokens_of(self.written_bytes as u64);
         if !self.has_ended() && written > usage.output_tokens {
-            (usage.output_tokens, usage.is_estimate) = (written, true);
+            usage.output_tokens = written;
+            usage.is_estimate = true;
         }
         usage
     }
@@ -284,7 +286,8 @@ impl Assembly {
             calls.truncate(CALLS_MAX);
             ending = Ending::TooManyCalls;
         }
-        let (requested, calls) = (calls.len(), without_repeated(calls));
+        let requested = calls.len();
+        let calls = without_repeated(calls);
         if ending == Ending::Complete && calls.len() < requested {
             ending = Ending::RepeatedCalls;
         }
@@ -349,9 +352,10 @@ impl Assembly {
             .is_some_and(|arguments| arguments != "");
         // Some servers count all calls as the first. Another call has its own id, or begins after whole arguments.
         let goes_on = |call: &PartialCall| {
-            let is_another = match id.is_empty() {
-                true => !name.is_empty() && (name != call.name || has_arguments) && call.is_whole(),
-                false => id != call.id,
+            let is_another = if id.is_empty() {
+                !name.is_empty() && (name != call.name || has_arguments) && call.is_whole()
+            } else {
+                id != call.id
             };
             !is_another && (piece.index.is_some() || name.is_empty()) && piece.index == call.index
         };

@@ -54,8 +54,10 @@ async fn each_attempt_is_counted_and_a_refusal_is_free() {
         Answer::events(&[HEL, LO, COUNTED]),
     ])
     .await;
-    let (client, asked) = (client(&script), request(vec![user("hello")]));
-    let (mut spent, deadline) = (TokenUsage::default(), Deadline::within(Duration::from_secs(60)));
+    let client = client(&script);
+    let asked = request(vec![user("hello")]);
+    let mut spent = TokenUsage::default();
+    let deadline = Deadline::within(Duration::from_secs(60));
     let reply = client.complete(&asked, &mut |_| (), &mut spent, deadline).await;
     assert_eq!(reply.unwrap().usage.input_tokens, 1_000);
     assert_eq!((spent.input_tokens, client.totals().input_tokens), (2_000, 2_000));

@@ -167,7 +167,8 @@ async fn thinking_that_has_become_invalid_is_left_out_and_newer_thinking_is_sent
         thinking(""),
     ])
     .await;
-    let (client, mut asked) = (client_of(&script, Anthropic), request(vec![user("hello")]));
+    let client = client_of(&script, Anthropic);
+    let mut asked = request(vec![user("hello")]);
     for _ in 0..3 {
         let reply = ask(&client, &asked).await.unwrap();
         asked.messages.extend([replied(reply), user("go on")]);
@@ -267,7 +268,8 @@ async fn a_cut_call_is_paid_and_cache_writes_cost_more() {
 /// The text of the reply in these events, and the next request.
 async fn continued(api: ModelApi, events: Vec<Value>) -> (String, Value) {
     let script = Script::start(vec![stream(json!(events)), stream(json!(events))]).await;
-    let (client, mut asked) = (client_of(&script, api), request(vec![user("hello")]));
+    let client = client_of(&script, api);
+    let mut asked = request(vec![user("hello")]);
     let reply = ask(&client, &asked).await.unwrap();
     let text = reply.text.clone();
     asked.messages.extend([replied(reply), user("go on")]);

@@ -115,7 +115,8 @@ async fn a_filtered_reply_is_marked() {
 async fn a_refused_picture_is_left_out_of_its_own_conversation_only() {
     let refused = refusal(400, "messages[0].content must be a string");
     let script = Script::start(vec![refused, hello(), hello(), hello(), hello()]).await;
-    let (client, first) = (client(&script), request(vec![user("What is this?"), picture()]));
+    let client = client(&script);
+    let first = request(vec![user("What is this?"), picture()]);
     let reply = ask(&client, &first).await.unwrap();
     assert!(reply.notes[0].contains("pictures"), "{reply:?}");
     let mut later = first.clone();
@@ -209,7 +210,8 @@ async fn a_call_that_groq_refuses_is_a_mistake_of_the_model() {
 async fn the_person_and_the_model_learn_of_a_refused_tool() {
     let refused = || refusal(400, "Invalid schema for function 'odd'");
     let script = Script::start(vec![refused(), refused(), hello(), hello()]).await;
-    let (client, mut asked) = (client(&script), request(vec![user("hello")]));
+    let client = client(&script);
+    let mut asked = request(vec![user("hello")]);
     let name = "odd".to_owned();
     asked.tools.push(FunctionTool {
         name,
@@ -242,12 +244,14 @@ async fn a_change_is_kept_only_if_it_helps() {
         hello(),
     ])
     .await;
-    let (client, mut asked) = (client(&script), request(vec![user("a"), user("b")]));
+    let client = client(&script);
+    let mut asked = request(vec![user("a"), user("b")]);
     assert!(ask(&client, &asked).await.is_err());
     let reply = ask(&client, &asked).await.unwrap();
     asked.messages.extend([replied(reply), user("c")]);
     ask(&client, &asked).await.unwrap();
-    let (plain, filled) = ("user user", "user assistant user");
+    let plain = "user user";
+    let filled = "user assistant user";
     let sent: Vec<String> = script.seen().iter().map(roles).collect();
     assert_eq!(
         sent,

@@ -64,7 +64,8 @@ fn has_central_money(excerpt: &[u8]) -> bool {
 
 /// The bytes beyond ASCII with the text around them. They may begin late in a long table.
 fn excerpt(file: &[u8]) -> Vec<u8> {
-    let (mut excerpt, mut end) = (Vec::new(), 0);
+    let mut excerpt = Vec::new();
+    let mut end = 0;
     for (at, _) in file.iter().enumerate().filter(|(_, byte)| !byte.is_ascii()) {
         let begin = end.max(at.saturating_sub(CONTEXT_BYTES));
         end = file.len().min(at + CONTEXT_BYTES);
@@ -78,7 +79,8 @@ fn excerpt(file: &[u8]) -> Vec<u8> {
 
 fn oddity(text: &str) -> usize {
     let padded: Vec<char> = "\n\n".chars().chain(text.chars()).chain("\n\n".chars()).collect();
-    let (mut sum, mut is_in_name) = (0, false);
+    let mut sum = 0;
+    let mut is_in_name = false;
     for around in padded.windows(5).filter_map(<[char]>::first_chunk::<5>) {
         let middle = around[2];
         sum += match middle {
@@ -103,22 +105,20 @@ fn of_letter([second_last, last, letter, next, second_next]: [char; 5]) -> usize
     }
     if !is_letter(last) && !is_letter(next) {
         let is_unit = is_number(last, second_last) && letter.is_uppercase();
-        return match last.is_ascii_digit() || next.is_ascii_digit() || is_unit {
-            true => ODD,
+        return if last.is_ascii_digit() || next.is_ascii_digit() || is_unit {
+            ODD
+        } else {
             // Words of one letter are mostly vowels in lower case.
-            false => {
-                UNUSUAL
-                    * (1 + usize::from(letter.is_uppercase())
-                        + usize::from(is_latin(letter) && !is_vowel(letter)))
-            }
+            UNUSUAL
+                * (1 + usize::from(letter.is_uppercase())
+                    + usize::from(is_latin(letter) && !is_vowel(letter)))
         };
     }
-    let breaks_case = match letter.is_uppercase() {
-        true => last.is_lowercase() || (last.is_uppercase() && next.is_lowercase()),
+    let breaks_case = if letter.is_uppercase() {
+        last.is_lowercase() || (last.is_uppercase() && next.is_lowercase())
+    } else {
         // "ß" has no usual capital.
-        false => {
-            letter != 'ß' && (next.is_uppercase() || (last.is_uppercase() && second_last.is_uppercase()))
-        }
+        letter != 'ß' && (next.is_uppercase() || (last.is_uppercase() && second_last.is_uppercase()))
     };
     let is_accented = |other: char| is_letter(other) && is_latin(other) && !other.is_ascii();
     let is_consonant =
@@ -145,7 +145,8 @@ fn of_letter([second_last, last, letter, next, second_next]: [char; 5]) -> usize
 }
 
 fn of_sign([second_last, last, sign, next, second_next]: [char; 5]) -> usize {
-    let (ends_word, begins_word) = (is_letter(last), is_letter(next));
+    let ends_word = is_letter(last);
+    let begins_word = is_letter(next);
     let is_at_number = is_number(last, second_last) || is_number(next, second_next);
     let is_line = |other: char| matches!(other, '\u{2500}'..='\u{259f}');
     let is_inside = ends_word && begins_word;

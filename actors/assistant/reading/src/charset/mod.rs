@@ -30,7 +30,8 @@ pub fn decoded(file: &[u8], named: Option<&str>) -> String {
 /// As [`decoded`], and tells the sink the encoding and the characters that are not valid in it.
 pub fn reported(file: &[u8], named: Option<&str>, sink: &mut Sink<'_>) -> Result<String, ReadError> {
     let encoding = encoding_of(file, named);
-    let (name, text) = (encoding.name(), text_in(encoding, file));
+    let name = encoding.name();
+    let text = text_in(encoding, file);
     sink(Part::Encoding(name.to_owned()))?;
     if let Some((before, _)) = text.split_once(char::REPLACEMENT_CHARACTER) {
         let line = before.matches('\n').count() + 1;
@@ -77,9 +78,10 @@ fn text_in(encoding: Encoding, file: &[u8]) -> String {
     if text.contains('\0') || text.contains(END_OF_FILE) {
         text.retain(|letter| !matches!(letter, '\0' | END_OF_FILE));
     }
-    match text.contains('\r') {
-        true => text.replace("\r\n", "\n").replace('\r', "\n"),
-        false => text,
+    if text.contains('\r') {
+        text.replace("\r\n", "\n").replace('\r', "\n")
+    } else {
+        text
     }
 }
 
@@ -97,7 +99,8 @@ fn encoding_of(file: &[u8], named: Option<&str>) -> Encoding {
 
 /// Whether a text is UTF-8, apart from some bytes that do not belong in it.
 fn is_utf8(file: &[u8]) -> bool {
-    let (mut sequences, mut faults) = (0_usize, 0_usize);
+    let mut sequences = 0_usize;
+    let mut faults = 0_usize;
     for chunk in file.utf8_chunks() {
         sequences += chunk.valid().chars().filter(|letter| !letter.is_ascii()).count();
         faults += usize::from(!chunk.invalid().is_empty());
@@ -292,7 +295,8 @@ mod tests {
 
     /// The parts of a file that is sent with this media type.
     fn parts(media_type: &str, file: &[u8]) -> Result<Vec<Part>, Box<dyn std::error::Error>> {
-        let (kind, mut parts) = (crate::Kind::of("a", Some(media_type), file)?, Vec::new());
+        let kind = crate::Kind::of("a", Some(media_type), file)?;
+        let mut parts = Vec::new();
         crate::read(kind, crate::charset_of(media_type), file.to_vec(), &mut |part| {
             parts.push(part);
             Ok(())

@@ -16,8 +16,10 @@ const ROWS_OF_TABLE_MIN: usize = 3;
 /// Lines end with a line feed.
 pub fn read(text: &str, sink: &mut Sink<'_>) -> Result<(), ReadError> {
     let mut records = records(text);
-    let (mut rows, has_tables) = (RowWriter::default(), has_tables(text));
-    let (mut rows_of_table, mut is_behind_gap) = (0, false);
+    let mut rows = RowWriter::default();
+    let has_tables = has_tables(text);
+    let mut rows_of_table = 0;
+    let mut is_behind_gap = false;
     while let Some(cells) = records.next()? {
         if cells.is_empty() {
             is_behind_gap = true;
@@ -139,7 +141,8 @@ mod tests {
     /// The rows below the header `item,note,sum`, and the remarks.
     fn rows(rows: &str) -> Result<(Vec<String>, String), ReadError> {
         let text = format!("item,note,sum\n{rows}");
-        let (mut records, mut rows) = (records(&text), Vec::new());
+        let mut records = records(&text);
+        let mut rows = Vec::new();
         while let Some(cells) = records.next()? {
             rows.push(cells.join("|"));
         }

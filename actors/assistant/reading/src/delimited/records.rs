@@ -39,7 +39,9 @@ impl<'a> Records<'a> {
         if self.rest.is_empty() {
             return Ok(None);
         }
-        let (mut cells, mut rest, mut unclear_line) = (Vec::new(), self.rest, None);
+        let mut cells = Vec::new();
+        let mut rest = self.rest;
+        let mut unclear_line = None;
         let is_empty = rest.starts_with('\n');
         while !is_empty && (cells.is_empty() || rest.starts_with(self.separator)) {
             let text = &rest[usize::from(!cells.is_empty())..];
@@ -62,7 +64,9 @@ impl<'a> Records<'a> {
             cells.push(cell);
             rest = behind;
         }
-        if let Some(line) = unclear_line.filter(|_| !self.is_row(cells.len())) {
+        if let Some(line) = unclear_line
+            && !self.is_row(cells.len())
+        {
             return Err(refusal(line));
         }
         if cells.len() > 1 {
@@ -106,7 +110,9 @@ impl<'a> Records<'a> {
             return false;
         }
         let mut have_values: Vec<bool> = before.iter().chain(&first).map(|cell| is_value(cell)).collect();
-        let (are_words, mut rows, mut others) = (!have_values.contains(&true), 0, 0);
+        let are_words = !have_values.contains(&true);
+        let mut rows = 0;
+        let mut others = 0;
         for line in lines.filter(|line| !line.is_empty()) {
             let cells = cells_of_line(line, self.separator);
             if !self.is_row(cells.len()) {
@@ -167,7 +173,8 @@ fn refusal(line: usize) -> ReadError {
 
 /// The cells of a line that stands for itself. A mark that it does not close is left out.
 pub fn cells_of_line(line: &str, separator: char) -> Vec<String> {
-    let (mut cells, mut rest) = (Vec::new(), Some(line));
+    let mut cells = Vec::new();
+    let mut rest = Some(line);
     while let Some(text) = rest {
         let (cell, behind) = cell_of(text, separator).unwrap_or_else(|inner| unquoted(inner, separator));
         cells.push(cell);
@@ -188,7 +195,8 @@ fn cell_of(text: &str, separator: char) -> Result<(String, &str), &str> {
     while let Some(rest) = inner[end..].strip_prefix("\"\"") {
         end += 2 + rest.find('"').ok_or(inner)?;
     }
-    let (quoted, rest) = (&inner[..end], &inner[end + 1..]);
+    let quoted = &inner[..end];
+    let rest = &inner[end + 1..];
     let (more, behind) = match behind_cell(rest, separator) {
         Some(behind) => (String::new(), behind),
         // This mark opens another cell.

@@ -258,9 +258,10 @@ impl Kind {
     fn of_text(file: &[u8]) -> Self {
         let head = charset::decoded(&file[..file.len().min(256)], None);
         let head = head.trim_start().to_ascii_lowercase();
-        match head.starts_with("<!doctype html") || head.starts_with("<html") {
-            true => Self::Html,
-            false => Self::Text,
+        if head.starts_with("<!doctype html") || head.starts_with("<html") {
+            Self::Html
+        } else {
+            Self::Text
         }
     }
 }
@@ -323,7 +324,11 @@ pub fn charset_of(media_type: &str) -> Option<&'static str> {
         .filter_map(|parameter| parameter.split_once('='));
     let (_, label) = parameters.find(|(name, _)| name.trim().eq_ignore_ascii_case("charset"))?;
     let label = label.trim().trim_matches('"');
-    charset::encoding_named(label).filter(|_| !label.eq_ignore_ascii_case("us-ascii"))
+    if !label.eq_ignore_ascii_case("us-ascii") {
+        charset::encoding_named(label)
+    } else {
+        None
+    }
 }
 
 #[cfg(test)]

@@ -104,11 +104,10 @@ impl Backgrounds {
     /// The shapes that slides show: no placeholders, and none beside the slide, where notes for authors stand.
     pub fn shapes<'a>(&'a self, background: &'a Background) -> impl Iterator<Item = &'a Element> {
         let is_beside = |shape: &Element| {
-            let (frame, slide) = (shape.find("xfrm")?, self.size?);
-            let ((left, top), (width, height)) = (
-                pair(frame.child("off"), "x", "y")?,
-                pair(frame.child("ext"), "cx", "cy")?,
-            );
+            let frame = shape.find("xfrm")?;
+            let slide = self.size?;
+            let (left, top) = pair(frame.child("off"), "x", "y")?;
+            let (width, height) = pair(frame.child("ext"), "cx", "cy")?;
             Some(
                 left >= slide.0
                     || top >= slide.1

@@ -134,9 +134,12 @@ fn points(data: &Element, system: DateSystem) -> Points {
 
 /// A day as in sheets, and any other number with all its digits.
 fn shown(text: &str, format: &str, system: DateSystem) -> String {
-    let Some(number) = text.parse::<f64>().ok().filter(|_| !format.is_empty()) else {
+    let Some(number) = text.parse::<f64>().ok() else {
         return text.to_owned();
     };
+    if format.is_empty() {
+        return text.to_owned();
+    }
     let rounded = |number: f64| format!("{number:.14e}").parse().unwrap_or(number);
     let codes = String::from_iter(format.split(['"', '[', ']']).step_by(2));
     let is_day =

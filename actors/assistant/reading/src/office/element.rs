@@ -56,8 +56,13 @@ impl Element {
     /// The path or the address to which one of these attributes refers.
     pub fn target<'a>(&self, names: &[&str], relations: &'a Relations) -> Option<&'a str> {
         let mut attributes = self.attributes.iter().rev();
-        let found =
-            attributes.find_map(|(key, id)| relations.get(id).filter(|_| names.contains(&key.as_str())));
+        let found = attributes.find_map(|(key, id)| {
+            if names.contains(&key.as_str()) {
+                relations.get(id)
+            } else {
+                None
+            }
+        });
         found.map(|(_, target)| target.as_str())
     }
 
@@ -89,11 +94,13 @@ impl Element {
 
     /// The outermost elements of this name, at any depth.
     pub fn within(&self, name: &str) -> Vec<&Self> {
-        let (mut found, mut open) = (Vec::new(), Vec::from_iter(self.children.iter().rev()));
+        let mut found = Vec::new();
+        let mut open = Vec::from_iter(self.children.iter().rev());
         while let Some(element) = open.pop() {
-            match element.name == name {
-                true => found.push(element),
-                false => open.extend(element.children.iter().rev()),
+            if element.name == name {
+                found.push(element)
+            } else {
+                open.extend(element.children.iter().rev())
             }
         }
         found
@@ -158,7 +165,9 @@ pub fn stream(
     mut take: impl FnMut(Element) -> Result<(), ReadError>,
 ) -> Result<(), ReadError> {
     let mut open: Vec<Element> = Vec::new();
-    let (mut depth, mut elements, mut text_bytes) = (None::<usize>, 0, 0);
+    let mut depth = None::<usize>;
+    let mut elements = 0;
+    let mut text_bytes = 0;
     archive.clone().visit(path, |node| {
         match node {
             Node::Start(name, tag) => {
@@ -184,7 +193,8 @@ pub fn stream(
                 match open.last_mut() {
                     Some(parent) => parent.children.extend(ended.chosen()),
                     None => {
-                        (elements, text_bytes) = (0, 0);
+                        elements = 0;
+                        text_bytes = 0;
                         ended.chosen().into_iter().try_for_each(&mut take)?;
                     }
                 }
@@ -199,9 +209,10 @@ pub fn stream(
             let limit = format!("{ELEMENTS_MAX} elements in one paragraph, row, slide or chart");
             return Err(ReadError::TooLarge(limit));
         }
-        match text_bytes > TEXT_BYTES_MAX {
-            true => Err(too_much_text()),
-            false => Ok(()),
+        if text_bytes > TEXT_BYTES_MAX {
+            Err(too_much_text())
+        } else {
+            Ok(())
         }
     })?;
     match depth {

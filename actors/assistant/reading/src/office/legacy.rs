@@ -118,7 +118,8 @@ impl<'a> Reader<'a> {
             .filter(|run| self.is_in_body && run.note.is_none());
         let words = String::from_iter(runs.map(|run| run.text.as_str()));
         let Setting { label, fonts } = self.extras.setting(&words).unwrap_or_default();
-        let (mut text, mut fonts) = (String::new(), fonts.into_iter());
+        let mut text = String::new();
+        let mut fonts = fonts.into_iter();
         for runs in paragraph
             .runs
             .chunk_by(|first, next| first.hyperlink == next.hyperlink)

@@ -54,12 +54,16 @@ fn emf_piece(record: &[u8]) -> Option<Piece> {
     if long(record, 0)? != EMF_TEXT || long(record, 52)? & GLYPHS != 0 {
         return None;
     }
-    let (count, text, widths) = (
-        long(record, 44)? as usize,
-        long(record, 48)? as usize,
-        long(record, 72)? as usize,
-    );
-    let widths = (0..count).map_while(|at| long(record, widths + 4 * at).filter(|_| widths > 0));
+    let count = long(record, 44)? as usize;
+    let text = long(record, 48)? as usize;
+    let widths = long(record, 72)? as usize;
+    let widths = (0..count).map_while(|at| {
+        if widths > 0 {
+            long(record, widths + 4 * at)
+        } else {
+            None
+        }
+    });
     Some(Piece {
         x: (long(record, 36)? as i32).into(),
         y: (long(record, 40)? as i32).into(),
@@ -76,7 +80,13 @@ fn wmf_piece(record: &[u8]) -> Option<Piece> {
         _ => return None,
     };
     let widths = text + count.next_multiple_of(2);
-    let widths = (0..count).map_while(|at| short(record, widths + 2 * at).filter(|_| place < text));
+    let widths = (0..count).map_while(|at| {
+        if place < text {
+            short(record, widths + 2 * at)
+        } else {
+            None
+        }
+    });
     Some(Piece {
         x: (short(record, place + 2)? as i16).into(),
         y: (short(record, place)? as i16).into(),
@@ -92,7 +102,8 @@ fn wmf_piece(record: &[u8]) -> Option<Piece> {
 
 /// Pieces on one baseline are a line, and one word where they touch.
 fn lines(pieces: impl Iterator<Item = Piece>) -> Vec<u16> {
-    let (mut text, mut last) = (Vec::new(), None::<Piece>);
+    let mut text = Vec::new();
+    let mut last = None::<Piece>;
     for piece in pieces.filter(|piece| !piece.units.is_empty()) {
         if let Some(last) = last {
             let gap = (piece.x - last.x - last.width).abs();

@@ -33,9 +33,10 @@ pub fn read(kind: Kind, file: Vec<u8>, depth: usize, sink: &mut Sink<'_>) -> Res
     // The kind was told by names in the file, which may be those of an embedded one.
     if !file.starts_with(b"PK") {
         let container = cfb::CompoundFile::open(std::io::Cursor::new(&file));
-        return match container.is_ok_and(|container| container.is_stream("Workbook")) {
-            true => read_within(Kind::Xlsx, None, file, depth, sink),
-            false => legacy::read(&file, sink),
+        return if container.is_ok_and(|container| container.is_stream("Workbook")) {
+            read_within(Kind::Xlsx, None, file, depth, sink)
+        } else {
+            legacy::read(&file, sink)
         };
     }
     let mut archive = Archive::open(file.clone())?;

@@ -88,9 +88,10 @@ impl Package {
 
     /// Fails if this text or a part has exceeded a limit.
     pub fn check(&mut self, text: &str) -> Result<(), ReadError> {
-        match text.len() > TEXT_BYTES_MAX {
-            true => Err(too_much_text()),
-            false => self.excess.take().map_or(Ok(()), Err),
+        if text.len() > TEXT_BYTES_MAX {
+            Err(too_much_text())
+        } else {
+            self.excess.take().map_or(Ok(()), Err)
         }
     }
 
@@ -190,7 +191,11 @@ impl Package {
             object.flag("showAsIcon") == Some(true) || object.attribute("DrawAspect") == Some("Icon");
         let has_text = text.as_ref().is_some_and(|text| !text.trim().is_empty());
         // The preview of an equation has its signs in no order.
-        let preview = preview.filter(|_| (is_icon || !has_text) && !program.starts_with("Equation"));
+        let preview = if (is_icon || !has_text) && !program.starts_with("Equation") {
+            preview
+        } else {
+            None
+        };
         let preview = preview.and_then(|path| self.image(path));
         preview.into_iter().chain(text.map(Block::Object)).collect()
     }
@@ -238,7 +243,8 @@ impl Package {
             .files_left
             .checked_sub(1)
             .filter(|_| self.depth < DEPTH_MAX)?;
-        let (mut kind, mut charset) = (Kind::of(name, None, &file).ok()?, None);
+        let mut kind = Kind::of(name, None, &file).ok()?;
+        let mut charset = None;
         if kind == Kind::Text && name.ends_with(".xml") {
             return None;
         }
@@ -248,7 +254,9 @@ impl Package {
                 .parse(&file)
                 .filter(|mail| mail.from().is_none());
             if let Some(page) = mail.and_then(|mail| Some(mail.body_html(0)?.into_owned())) {
-                (kind, charset, file) = (Kind::Html, Some("utf-8"), page.into_bytes());
+                kind = Kind::Html;
+                charset = Some("utf-8");
+                file = page.into_bytes();
             }
         }
         let mut text = String::new();

@@ -20,9 +20,11 @@ pub fn read(mut package: Package, path: &str, sink: &mut Sink<'_>) -> Result<(),
     let slides = Vec::from_iter(slides.filter_map(|slide| slide.target(&["id"], &relations)));
     announce(slides.len(), "slides", sink)?;
     let first = i64::from(presentation.number::<i32>("firstSlideNum").unwrap_or(1));
-    let (mut backgrounds, mut shown) = (Backgrounds::new(&presentation), ShownTexts::default());
+    let mut backgrounds = Backgrounds::new(&presentation);
+    let mut shown = ShownTexts::default();
     for (page, path) in (1..).zip(slides) {
-        let (slide, relations) = (package.tree(path), package.relations(path));
+        let slide = package.tree(path);
+        let relations = package.relations(path);
         let behind = backgrounds.behind(&mut package, &relations);
         let mut shapes = Shapes {
             package: &mut package,
@@ -46,7 +48,8 @@ pub fn read(mut package: Package, path: &str, sink: &mut Sink<'_>) -> Result<(),
             if front.flag("showMasterSp") == Some(false) {
                 break;
             }
-            (front, shapes.relations) = (&background.root, &background.relations);
+            front = &background.root;
+            shapes.relations = &background.relations;
             let mut own = Vec::new();
             backgrounds
                 .shapes(background)
@@ -57,7 +60,8 @@ pub fn read(mut package: Package, path: &str, sink: &mut Sink<'_>) -> Result<(),
             }
         }
         for path in related(&relations, "notesSlide") {
-            let (page, relations) = (package.tree(path), package.relations(path));
+            let page = package.tree(path);
+            let relations = package.relations(path);
             let mut shapes = Shapes {
                 package: &mut package,
                 relations: &relations,
@@ -162,12 +166,14 @@ impl Shapes<'_> {
         let Some(body) = shape.child("txBody") else {
             return Vec::new();
         };
-        let (place, behind) = (placeholder(shape), self.behind);
+        let place = placeholder(shape);
+        let behind = self.behind;
         let inherited = place
             .into_iter()
             .flat_map(|place| behind.iter().flat_map(move |behind| behind.styles(place)));
         let styles = Vec::from_iter(body.child("lstStyle").into_iter().chain(inherited));
-        let (mut blocks, mut counts) = (Vec::new(), [None; LEVELS]);
+        let mut blocks = Vec::new();
+        let mut counts = [None; LEVELS];
         for paragraph in body.all("p") {
             let own = paragraph.child("pPr");
             let level = own
@@ -218,7 +224,8 @@ impl Shapes<'_> {
 
     /// `settings`: those of the paragraph, then those that it inherits.
     fn runs(&mut self, paragraph: &Element, settings: &[&Element]) -> String {
-        let (mut text, mut linked) = (String::new(), (0, None));
+        let mut text = String::new();
+        let mut linked = (0, None);
         for run in &paragraph.children {
             let own = run.child("rPr");
             let words = match run.name.as_str() {

@@ -14,9 +14,10 @@ struct Attached {
 
 impl Attached {
     fn into_comment(self) -> Comment {
-        let words = match self.has_ended {
-            true => one_line(&self.words),
-            false => String::new(),
+        let words = if self.has_ended {
+            one_line(&self.words)
+        } else {
+            String::new()
         };
         let mut comment = self.comment;
         comment.place = comments::quoted(&words);

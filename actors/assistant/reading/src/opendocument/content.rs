@@ -42,7 +42,8 @@ impl<'a> Content<'a> {
 
     /// A formula, a chart or a document in a folder of its own, or the file of another program.
     fn object(&mut self, path: &str) -> Result<Option<Block>, ReadError> {
-        let (mut object, mut is_folder) = (Text::default(), false);
+        let mut object = Text::default();
+        let mut is_folder = false;
         let content = format!("{path}/content.xml");
         let read = self.package.archive.visit(&content, |node| {
             is_folder = true;
@@ -79,10 +80,11 @@ impl<'a> Content<'a> {
 
 fn take_within_limits(text: &mut Text, node: Node<'_>) -> Result<(), ReadError> {
     text.take(node);
-    match text.depth() > NESTED_ELEMENTS_MAX {
-        true => Err(ReadError::TooLarge(format!(
+    if text.depth() > NESTED_ELEMENTS_MAX {
+        Err(ReadError::TooLarge(format!(
             "{NESTED_ELEMENTS_MAX} nested elements"
-        ))),
-        false => Ok(()),
+        )))
+    } else {
+        Ok(())
     }
 }

@@ -69,19 +69,21 @@ impl Lists {
             | "list-level-style-bullet"
             | "list-level-style-image" => {
                 let level = (number(tag, "level").unwrap_or(1) as usize).clamp(1, LEVELS_MAX);
-                let defined = match element.ends_with("bullet") || element.ends_with("image") {
-                    true => Level {
+                let defined = if element.ends_with("bullet") || element.ends_with("image") {
+                    Level {
                         pattern: BULLET.to_owned(),
                         ..Level::default()
-                    },
-                    false => numbered(level, tag),
+                    }
+                } else {
+                    numbered(level, tag)
                 };
                 self.levels.insert((self.style.clone(), level - 1), defined);
             }
             "list" | "numbered-paragraph" => self.begin_list(tag),
             "list-item" | "list-header" => {
                 if let Some(list) = self.open.last_mut() {
-                    (list.is_label_due, list.start) = (element == "list-item", number(tag, "start-value"));
+                    list.is_label_due = element == "list-item";
+                    list.start = number(tag, "start-value");
                 }
             }
             _ => {}
@@ -96,10 +98,13 @@ impl Lists {
         let id = attribute(tag, "id").or_else(|| attribute(tag, "list-id"));
         let continued = match attribute(tag, "continue-list").or_else(|| attribute(tag, "list-id")) {
             Some(id) => self.by_id.get(&id),
-            None => self
-                .by_style
-                .get(&style)
-                .filter(|_| is_true(tag, "continue-numbering") || style == self.outline),
+            None => {
+                if is_true(tag, "continue-numbering") || style == self.outline {
+                    self.by_style.get(&style)
+                } else {
+                    None
+                }
+            }
         };
         let known = outer.map(|outer| outer.counts).or(continued.copied());
         let counts = known.unwrap_or_else(|| self.new_counts());
@@ -180,10 +185,12 @@ impl Lists {
         let mut label = own.pattern.clone();
         for (at, count) in counts.iter_mut().enumerate().take(depth + 1) {
             let Some(level) = level(at) else { continue };
-            let (count, place) = (*count.get_or_insert(level.start), format!("%{}%", at + 1));
-            label = match level.format.is_empty() {
-                true => label.replace(&format!("{place}.%"), "%").replace(&place, ""),
-                false => label.replace(&place, &numbering::written(count, &level.format)),
+            let count = *count.get_or_insert(level.start);
+            let place = format!("%{}%", at + 1);
+            label = if level.format.is_empty() {
+                label.replace(&format!("{place}.%"), "%").replace(&place, "")
+            } else {
+                label.replace(&place, &numbering::written(count, &level.format))
             };
         }
         Some((label, depth))

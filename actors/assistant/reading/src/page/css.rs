@@ -83,8 +83,10 @@ impl Sheet {
                     depth += i32::from(letter == '(') - i32::from(letter == ')');
                     letter == ',' && depth == 0
                 };
-                for selector in selectors.split(is_end).filter(|_| !declarations.is_empty()) {
-                    self.add_rule(selector, &declarations);
+                if !declarations.is_empty() {
+                    for selector in selectors.split(is_end) {
+                        self.add_rule(selector, &declarations);
+                    }
                 }
             }
         }
@@ -97,7 +99,9 @@ impl Sheet {
             return;
         }
         self.count += 1;
-        let (mut steps, mut rank, mut is_child) = (Vec::new(), [0, 0, 0, self.count], false);
+        let mut steps = Vec::new();
+        let mut rank = [0, 0, 0, self.count];
+        let mut is_child = false;
         for step in selector.replace('>', " > ").replace('\\', "").split_whitespace() {
             if step == ">" {
                 is_child = true;
@@ -157,12 +161,14 @@ impl Sheet {
 
 impl Rule {
     fn matches(&self, path: &[Names]) -> bool {
-        let (mut elements, mut is_next) = (path.iter().rev().take(ANCESTORS_MAX), true);
+        let mut elements = path.iter().rev().take(ANCESTORS_MAX);
+        let mut is_next = true;
         self.selector.iter().rev().all(|(wanted, is_child)| {
             let fits = |names: &Names| wanted.iter().all(|name| names.contains(name));
-            match std::mem::replace(&mut is_next, *is_child) {
-                true => elements.next().is_some_and(fits),
-                false => elements.any(fits),
+            if std::mem::replace(&mut is_next, *is_child) {
+                elements.next().is_some_and(fits)
+            } else {
+                elements.any(fits)
             }
         })
     }

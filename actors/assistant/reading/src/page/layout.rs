@@ -54,7 +54,11 @@ pub fn inherit(mut inherited: Inherited, node: &Handle, style: &Style) -> Inheri
     look.is_struck |= value("text-decoration").map_or(matches!(tag, "s" | "del" | "strike"), |lines| {
         lines.contains("line-through")
     });
-    let alignment = value("vertical-align").filter(|_| display(tag, style) != Display::Block);
+    let alignment = if display(tag, style) != Display::Block {
+        value("vertical-align")
+    } else {
+        None
+    };
     look.is_raised |= tag == "sup" || alignment == Some("super");
     inherited.font.is_lowered |= tag == "sub" || alignment == Some("sub");
     inherited.is_code |= tag == "pre";
@@ -65,7 +69,11 @@ pub fn inherit(mut inherited: Inherited, node: &Handle, style: &Style) -> Inheri
     if let Some(level) = tag.strip_prefix('h').and_then(|level| level.parse().ok()) {
         inherited.heading = level;
     }
-    let kind = attribute(node, "type").filter(|_| matches!(tag, "ol" | "li"));
+    let kind = if matches!(tag, "ol" | "li") {
+        attribute(node, "type")
+    } else {
+        None
+    };
     let usual = match tag {
         "ol" => "1",
         "ul" | "menu" => BULLET,

@@ -27,7 +27,8 @@ const CLASSES_MAX: usize = 64;
 
 /// The nesting depth of elements that only an end tag closes.
 fn nested_elements(page: &str) -> usize {
-    let (mut open, mut deepest) = (0_usize, 0);
+    let mut open = 0_usize;
+    let mut deepest = 0;
     for tag in page.split('<').skip(1) {
         let (is_end, tag) = tag.strip_prefix('/').map_or((false, tag), |tag| (true, tag));
         let name = tag.split(|letter: char| !letter.is_ascii_alphanumeric()).next();
@@ -126,7 +127,8 @@ impl Reader {
 
     /// Takes a node. Whether its children are read.
     fn enter(&mut self, node: &Handle) -> bool {
-        let (tag, outer) = (tag_of(node), self.inherited());
+        let tag = tag_of(node);
+        let outer = self.inherited();
         if let NodeData::Text { contents } = &node.data {
             self.text(&contents.borrow(), outer);
         }
@@ -155,10 +157,8 @@ impl Reader {
             self.equation.start(tag);
             return true;
         }
-        let (id, classes) = (
-            attribute(node, "id"),
-            attribute(node, "class").unwrap_or_default(),
-        );
+        let id = attribute(node, "id");
+        let classes = attribute(node, "class").unwrap_or_default();
         let classes = classes
             .split_whitespace()
             .take(CLASSES_MAX)
@@ -249,7 +249,8 @@ impl Reader {
                 self.lists.push((number("start").unwrap_or(first), step));
             }
             "li" if style.get("display").is_none_or(|display| display == "list-item") => {
-                let (mut alone, depth) = ((1, 1), self.lists.len().saturating_sub(1));
+                let mut alone = (1, 1);
+                let depth = self.lists.len().saturating_sub(1);
                 let (next, step) = self.lists.last_mut().unwrap_or(&mut alone);
                 let own = number("value").unwrap_or(*next);
                 *next = own + *step;

@@ -39,7 +39,8 @@ pub struct Annotations {
 }
 
 pub fn of(document: &RawDocument) -> Annotations {
-    let (mut found, mut on_pages) = (Annotations::default(), HashSet::new());
+    let mut found = Annotations::default();
+    let mut on_pages = HashSet::new();
     for page in document.pages().into_values() {
         let Ok(entries) = document.get_dict(page) else {
             continue;
@@ -79,7 +80,8 @@ pub fn of(document: &RawDocument) -> Annotations {
 /// The ends of a tree, whose first level is the list of this name.
 fn leaves<'a>(root: Option<Entries<'a>>, list: &str) -> Vec<Entries<'a>> {
     let mut left = root.map(|root| root.list(list)).unwrap_or_default();
-    let (mut found, mut known) = (Vec::new(), HashSet::new());
+    let mut found = Vec::new();
+    let mut known = HashSet::new();
     while let Some(node) = left.pop() {
         // Damaged files may contain cycles.
         if known.insert(std::ptr::from_ref(node.entries)) {
@@ -102,12 +104,22 @@ fn annotation(entries: Entries<'_>) -> Option<Annotation> {
         _ => entries.text("Contents"),
     };
     if entries.number("F") & NOT_SHOWN != 0 {
-        return unread(seen::HIDDEN_TEXT).filter(|_| text.contains(char::is_alphanumeric));
+        return if text.contains(char::is_alphanumeric) {
+            unread(seen::HIDDEN_TEXT)
+        } else {
+            None
+        };
     }
     match (kind, text.is_empty()) {
         (b"Widget" | b"FreeText", false) => match entries.area() {
             Some(area) => Some(Annotation::Typed(area, text)),
-            None => unread(seen::HIDDEN_TEXT).filter(|_| text.contains(char::is_alphanumeric)),
+            None => {
+                if text.contains(char::is_alphanumeric) {
+                    unread(seen::HIDDEN_TEXT)
+                } else {
+                    None
+                }
+            }
         },
         (_, false) => Comment::new(String::new(), entries.text("T"), text).map(Annotation::Comment),
         (b"Widget", _) if entries.inherited("V")?.as_dict().is_some() => unread("a signature"),

@@ -58,8 +58,11 @@ impl Piece<'_> {
                     seams: &seams[first..at],
                     ..self
                 });
-                (self.text, self.span, self.start) = (right.to_owned(), behind, seam.at);
-                (first, self.seams) = (at + 1, &seams[at + 1..]);
+                self.text = right.to_owned();
+                self.span = behind;
+                self.start = seam.at;
+                first = at + 1;
+                self.seams = &seams[at + 1..];
             }
         }
         parts.push(self);
@@ -89,7 +92,8 @@ impl Level<'_> {
                 left: behind.left + slack,
                 ..behind
             };
-            let (own, next) = (before.among(columns), clear.among(columns));
+            let own = before.among(columns);
+            let next = clear.among(columns);
             let are_figures =
                 left.rsplit(' ').next().is_some_and(is_figure) && is_figure(right) && is_value(right);
             !own.is_empty()
@@ -106,14 +110,17 @@ impl Level<'_> {
 
 /// The levels from the top. `joins`: for each line, whether it is of the row above.
 pub fn levels<'a>(lines: &[Line<'a>], joins: &[bool]) -> Vec<Level<'a>> {
-    let (mut levels, mut row) = (Vec::new(), 0);
+    let mut levels = Vec::new();
+    let mut row = 0;
     for (at, line) in lines.iter().enumerate() {
         row += usize::from(at > 0 && !joins[at]);
         let mut phrases: Vec<&Phrase> = line.phrases().collect();
         phrases.sort_by(|one, other| one.y.total_cmp(&other.y));
         for level in phrases.chunk_by_mut(|one, next| next.y - one.y < BASELINE_SLACK * one.size) {
             level.sort_by(|one, other| one.left.total_cmp(&other.left));
-            let (pieces, y, size) = (pieces(level), level[0].y, level[0].size);
+            let pieces = pieces(level);
+            let y = level[0].y;
+            let size = level[0].size;
             if !pieces.is_empty() {
                 levels.push(Level { pieces, row, y, size });
             }
@@ -156,7 +163,8 @@ fn pieces<'a>(phrases: &[&'a Phrase]) -> Vec<Piece<'a>> {
         };
         if let Some(sign) = pieces.last_mut().filter(leads) {
             sign.text.extend([" ", &piece.text]);
-            (sign.span, sign.seams) = (sign.span.with(piece.span), &[]);
+            sign.span = sign.span.with(piece.span);
+            sign.seams = &[];
         } else if !piece.text.is_empty() {
             pieces.push(piece);
         }
@@ -222,7 +230,10 @@ pub fn columns_below<'a>(header: &mut [Level<'a>], body: &mut [Level<'a>], strok
 
 /// Whether two columns without a border between them are one whose texts do not overlap, as a centred name and amounts at the right.
 fn are_one(pair: [Span; 2], header: &[Level<'_>], body: &[Level<'_>], has_borders: bool) -> bool {
-    let (mut cells, mut values, mut side_by_side, mut is_crossed) = ([0; 2], [0; 2], 0, false);
+    let mut cells = [0; 2];
+    let mut values = [0; 2];
+    let mut side_by_side = 0;
+    let mut is_crossed = false;
     for level in body {
         let mut is_filled = [false; 2];
         for piece in &level.pieces {

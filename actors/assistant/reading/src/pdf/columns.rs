@@ -19,7 +19,9 @@ const LOOKED_AT_MAX: usize = 200_000;
 
 /// `phrases` and each part are in the order of drawing.
 pub fn parts<'a>(phrases: &'a [Phrase], strokes: &Strokes) -> Vec<Vec<&'a Phrase>> {
-    let (mut parts, mut open, mut splits) = (Vec::new(), vec![phrases.iter().collect::<Vec<_>>()], 0);
+    let mut parts = Vec::new();
+    let mut open = vec![phrases.iter().collect::<Vec<_>>()];
+    let mut splits = 0;
     while let Some(part) = open.pop() {
         match (splits < SPLITS_MAX)
             .then(|| split(&part, strokes).or_else(|| split_off_box(&part, strokes)))
@@ -40,11 +42,13 @@ fn split<'a>(phrases: &[&'a Phrase], strokes: &Strokes) -> Option<[Vec<&'a Phras
     let mut looked_at = 0;
     for at in 1..phrases.len() {
         let (before, after) = phrases.split_at(at);
-        let (last, next) = (before[at - 1], after[0]);
+        let last = before[at - 1];
+        let next = after[0];
         if next.left < last.right || next.y > last.y - last.size / 2.0 || looked_at > LOOKED_AT_MAX {
             continue;
         }
-        let (top, bottom) = (next.y - next.size, last.y + last.size / 2.0);
+        let top = next.y - next.size;
+        let bottom = last.y + last.size / 2.0;
         let is_left = |phrase: &&&Phrase| phrase.right < next.left && (top..bottom).contains(&phrase.y);
         let left = &before[at - before.iter().rev().take_while(is_left).count()..];
         let edge = left.iter().map(|phrase| phrase.right).fold(last.right, f32::max);
@@ -52,7 +56,8 @@ fn split<'a>(phrases: &[&'a Phrase], strokes: &Strokes) -> Option<[Vec<&'a Phras
         let right = &after[..after.iter().take_while(is_right).count()];
         let gutter = right.iter().map(|phrase| phrase.left).fold(next.left, f32::min);
         looked_at += left.len() + right.len();
-        let (above, below) = (&before[..at - left.len()], &after[right.len()..]);
+        let above = &before[..at - left.len()];
+        let below = &after[right.len()..];
         let is_near = |phrase: &Phrase, y: f32| (phrase.y - y).abs() < 3.0 * phrase.size;
         let end = right.iter().map(|phrase| phrase.y).fold(last.y, f32::max);
         let is_after_row = left
@@ -177,7 +182,8 @@ fn are_cells(left: &[&Phrase], right: &[&Phrase], (edge, gutter): (f32, f32), st
 
 /// Whether two sides are texts of their own. `has_rows_around`: what is drawn before or after them has a part on each side, too.
 fn are_columns(left: &[&Phrase], right: &[&Phrase], has_rows_around: bool) -> bool {
-    let (left_lines, right_lines) = (baselines(left), baselines(right));
+    let left_lines = baselines(left);
+    let right_lines = baselines(right);
     let is_tall = left_lines.len() >= TALL_LINES_MIN;
     let prose = |side: &[&Phrase]| side.iter().filter(|phrase| phrase.is_prose()).count();
     let values = right.iter().filter(|phrase| phrase.is_value()).count();

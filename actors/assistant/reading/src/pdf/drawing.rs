@@ -133,7 +133,9 @@ struct Pen<'a> {
 
 impl Pen<'_> {
     fn run(&mut self, operators: &[ContentOp], scope: ResourceScope) {
-        let (mut saved, mut marked, mut numbers) = (Vec::new(), Vec::new(), Vec::new());
+        let mut saved = Vec::new();
+        let mut marked = Vec::new();
+        let mut numbers = Vec::new();
         for ContentOp {
             operator, operands, ..
         } in operators
@@ -147,13 +149,15 @@ impl Pen<'_> {
                     self.state.matrix = Matrix([a, b, c, d, e, f]).then(self.state.matrix)
                 }
                 ("Tf", &[size], [PdfValue::Name(name), _]) => {
-                    (self.state.font, self.state.size) = (Some(self.font(scope, name)), size);
+                    self.state.font = Some(self.font(scope, name));
+                    self.state.size = size;
                 }
                 ("Tj", _, [.., text]) => self.show(text),
                 ("TJ", _, [.., PdfValue::Array(parts)]) => parts.iter().for_each(|part| self.show(part)),
                 ("'" | "\"", spacing, [.., text]) => {
                     if let &[words, letters] = spacing {
-                        (self.state.word_spacing, self.state.letter_spacing) = (words, letters);
+                        self.state.word_spacing = words;
+                        self.state.letter_spacing = letters;
                     }
                     self.set_text("T*", &[]);
                     self.show(text);
@@ -221,16 +225,18 @@ impl Pen<'_> {
             ("Tr", &[mode]) => return state.mode = mode as u8,
             _ => return,
         };
-        (self.line_start, self.place) = (start, start);
+        self.line_start = start;
+        self.place = start;
     }
 
     /// Draws a string, or moves back by a number.
     fn show(&mut self, part: &PdfValue) {
         let state = &self.state;
         let Some(font) = &state.font else { return };
-        let (x, y) = match font.is_vertical(self.backend) {
-            true => (0.0, -1.0),
-            false => (state.stretch, 0.0),
+        let (x, y) = if font.is_vertical(self.backend) {
+            (0.0, -1.0)
+        } else {
+            (state.stretch, 0.0)
         };
         let PdfValue::Str(codes) = part else {
             let back = get_number_from_value(part).unwrap_or_default() / 1000.0 * state.size;
@@ -245,7 +251,8 @@ impl Pen<'_> {
         let mut along = 0.0;
         for letter in &run.letters {
             let width = letter.width * state.size;
-            let (start, end) = (at(along), at(along + width));
+            let start = at(along);
+            let end = at(along + width);
             let is_on_paper = || {
                 self.grounds.len() < GROUNDS_MAX
                     && !self

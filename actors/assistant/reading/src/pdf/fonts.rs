@@ -102,11 +102,14 @@ impl Charset {
         let glyphs: HashMap<char, u32> = glyphs
             .filter_map(|glyph| Some((lookup_cid("Adobe", self.collection, glyph)?, glyph)))
             .collect();
-        let (bytes, high) = match self.is_seven_bits {
-            true => (0x21..=0x7E, 0x80),
-            false => (0..=0xFF, 0),
+        let (bytes, high) = if self.is_seven_bits {
+            (0x21..=0x7E, 0x80)
+        } else {
+            (0..=0xFF, 0)
         };
-        let (mut lengths, mut characters, mut widths) = ([0; 256], String::new(), String::new());
+        let mut lengths = [0; 256];
+        let mut characters = String::new();
+        let mut widths = String::new();
         let mut note = |code: &str, letter: char| {
             let mut units = [0; 2];
             let units = letter.encode_utf16(&mut units).iter();
@@ -251,7 +254,8 @@ mod tests {
 
     #[test]
     fn asian_fonts_are_read_without_a_table_of_their_own() {
-        let (japanese, chinese) = ("港は三月九日まで閉鎖。", "码头关闭至三月九日。");
+        let japanese = "港は三月九日まで閉鎖。";
+        let chinese = "码头关闭至三月九日。";
         let seven_bits = |text: &str| EUC_JP.encode(text).0.iter().map(|byte| byte & 0x7F).collect();
         for (name, collection, text, code) in [
             ("H", "Japan1", japanese, seven_bits(japanese)),

@@ -44,7 +44,8 @@ impl Strokes {
 
     /// The rules above a line of text, or below the last one. An underline ends with its text, and is none.
     pub fn above<'a>(&'a self, lines: &'a [Line<'_>], at: usize) -> impl Iterator<Item = &'a Rule> {
-        let (above, below) = (at.checked_sub(1).map(|above| &lines[above]), lines.get(at));
+        let above = at.checked_sub(1).map(|above| &lines[above]);
+        let below = lines.get(at);
         let top = above.map_or(f32::MIN, |above| above.bottom);
         let bottom = below.map_or(f32::MAX, |below| below.top - 0.5 * below.size);
         let is_underline = move |rule: &Rule| {
@@ -75,15 +76,18 @@ pub fn ties(lines: &[Line<'_>], strokes: &Strokes) -> Vec<bool> {
     let rules: Vec<Vec<&Rule>> = (0..=lines.len())
         .map(|at| strokes.above(lines, at).collect())
         .collect();
-    let (mut at, mut before) = (0, None::<Band>);
+    let mut at = 0;
+    let mut before = None::<Band>;
     while at < lines.len() {
         let Some(band) = band(lines, at, &rules, strokes) else {
-            (at, before) = (at + 1, None);
+            at = at + 1;
+            before = None;
             continue;
         };
         ties[at + 1..band.lines.end].fill(true);
         ties[at] = before.is_some_and(|before| goes_on(lines, &before, &band, strokes));
-        (at, before) = (band.lines.end, Some(band));
+        at = band.lines.end;
+        before = Some(band);
     }
     ties
 }
@@ -97,8 +101,10 @@ fn band(lines: &[Line<'_>], start: usize, rules: &[Vec<&Rule>], strokes: &Stroke
     let closes = |rule: &&&Rule| (rule.to - top.to).abs() < first.size;
     let mut ends = (start + 1..=lines.len()).take(BAND_LINES_MAX);
     let (end, bottom) = ends.find_map(|end| Some((end, rules[end].iter().find(closes)?)))?;
-    let (left, right) = (top.from.min(bottom.from), top.to);
-    let (within, last) = (&lines[start..end], &lines[end - 1]);
+    let left = top.from.min(bottom.from);
+    let right = top.to;
+    let within = &lines[start..end];
+    let last = &lines[end - 1];
     // The borders of cells join both rules; a line between the columns of a page does not.
     let mut borders = strokes.borders.between(left + first.size, right - first.size);
     let is_divided = borders.any(|border| border.from < top.at + 3.0 && border.to > bottom.at - 3.0);
@@ -134,7 +140,8 @@ fn band(lines: &[Line<'_>], start: usize, rules: &[Vec<&Rule>], strokes: &Stroke
 
 /// Whether a band is of the same table as the one above it. Between two tables of one width stands a caption.
 fn goes_on(lines: &[Line<'_>], before: &Band, band: &Band, strokes: &Strokes) -> bool {
-    let (above, first) = (&lines[before.lines.end - 1], &lines[band.lines.start]);
+    let above = &lines[before.lines.end - 1];
+    let first = &lines[band.lines.start];
     if (before.right - band.right).abs() > first.size {
         return false;
     }

@@ -32,13 +32,16 @@ impl Matrix {
 
     pub fn then(self, outer: Self) -> Self {
         let [a, b, c, d, e, f] = self.0;
-        let ((a, b), (c, d), (e, f)) = (outer.turn((a, b)), outer.turn((c, d)), outer.apply((e, f)));
+        let (a, b) = outer.turn((a, b));
+        let (c, d) = outer.turn((c, d));
+        let (e, f) = outer.apply((e, f));
         Self([a, b, c, d, e, f])
     }
 
     /// The outline of a rectangle, back to its first corner.
     pub fn corners(self, x: f32, y: f32, width: f32, height: f32) -> [Point; 5] {
-        let (right, top) = (x + width, y + height);
+        let right = x + width;
+        let top = y + height;
         [(x, y), (right, y), (right, top), (x, top), (x, y)].map(|corner| self.apply(corner))
     }
 
@@ -72,9 +75,11 @@ pub struct Area {
 
 impl Area {
     pub fn around(points: impl IntoIterator<Item = Point>) -> Self {
-        let (mut low, mut high) = ((f32::MAX, f32::MAX), (f32::MIN, f32::MIN));
+        let mut low = (f32::MAX, f32::MAX);
+        let mut high = (f32::MIN, f32::MIN);
         for (x, y) in points {
-            (low, high) = ((low.0.min(x), low.1.min(y)), (high.0.max(x), high.1.max(y)));
+            low = (low.0.min(x), low.1.min(y));
+            high = (high.0.max(x), high.1.max(y));
         }
         Self { low, high }
     }
@@ -101,10 +106,12 @@ impl Area {
 
     /// The line through the middle, along the longer side.
     pub fn axis(self) -> [Point; 2] {
-        let (x, y) = (self.low.0.midpoint(self.high.0), self.low.1.midpoint(self.high.1));
-        match self.width() >= self.height() {
-            true => [(self.low.0, y), (self.high.0, y)],
-            false => [(x, self.low.1), (x, self.high.1)],
+        let x = self.low.0.midpoint(self.high.0);
+        let y = self.low.1.midpoint(self.high.1);
+        if self.width() >= self.height() {
+            [(self.low.0, y), (self.high.0, y)]
+        } else {
+            [(x, self.low.1), (x, self.high.1)]
         }
     }
 }
@@ -135,7 +142,8 @@ impl Span {
 
     /// Whether they begin, end or are centred alike.
     pub fn is_aligned(self, other: Self, slack: f32) -> bool {
-        let (left, right) = (self.left - other.left, self.right - other.right);
+        let left = self.left - other.left;
+        let right = self.right - other.right;
         [left, right, left.midpoint(right)]
             .iter()
             .any(|shift| shift.abs() < slack)

@@ -76,10 +76,14 @@ impl Glyphs {
     /// Makes one glyph with this text of the last ones, if they stand on one line.
     pub fn replace_from(&mut self, first: usize, text: &str) {
         let replaced = self.all.get(first..).unwrap_or_default();
-        let (Some(glyph), Some(last)) = (replaced.first(), replaced.last()) else {
+        let Some(glyph) = replaced.first() else {
             return;
         };
-        let (across, down) = (last.start.0 - glyph.start.0, last.start.1 - glyph.start.1);
+        let Some(last) = replaced.last() else {
+            return;
+        };
+        let across = last.start.0 - glyph.start.0;
+        let down = last.start.1 - glyph.start.1;
         // An empty text stands for the hyphen of a divided word, which tells how to join the lines.
         if !text.is_empty() && across.abs().min(down.abs()) < glyph.size {
             let whole = Glyph {
@@ -151,7 +155,8 @@ impl Font {
 
     fn decode(&self, backend: &RawBackend, codes: &[u8]) -> Run {
         let run = backend.decode_run(self.scope, &self.name, codes);
-        let (mut text, glyphs) = (run.decoded.text, run.glyphs.unwrap_or_default());
+        let mut text = run.decoded.text;
+        let glyphs = run.glyphs.unwrap_or_default();
         // Code 0 is the empty box for a character that the font lacks.
         let is_suppressed = run.decoded.suppressed.is_some() && codes.iter().any(|code| *code != 0);
         if is_suppressed {

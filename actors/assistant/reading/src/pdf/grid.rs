@@ -100,7 +100,8 @@ impl Grid {
         for (at, (column, cells)) in self.columns.iter().zip(&placed).enumerate() {
             // A drawn cell spans two rows where the rule between them leaves out its column.
             let is_spanning = |row: &usize, next: &usize| {
-                let (top, bottom) = (rows[*row][0].y, rows[*next][rows[*next].len() - 1].middle());
+                let top = rows[*row][0].y;
+                let bottom = rows[*next][rows[*next].len() - 1].middle();
                 let rules = || strokes.rules.between(top, bottom);
                 self.columns.get(at + 1).is_some_and(|right| {
                     rules().any(|rule| rule.covers(self.columns[self.columns.len() - 1].middle()))
@@ -177,9 +178,12 @@ impl Grid {
 
     /// Takes the names and the columns of another table, if it has no names and its columns fit.
     pub fn continue_from(&mut self, before: &Self) -> bool {
-        let Some(places) = self.places_in(before).filter(|_| self.names.is_empty()) else {
+        let Some(places) = self.places_in(before) else {
             return false;
         };
+        if !self.names.is_empty() {
+            return false;
+        }
         for row in &mut self.rows {
             let own = std::mem::replace(row, vec![String::new(); before.columns.len()]);
             for (cell, &place) in own.into_iter().zip(&places) {

@@ -71,7 +71,8 @@ impl Row {
         strokes: &Strokes,
     ) -> Self {
         let pieces = || levels[own.clone()].iter().flat_map(|level| &level.pieces);
-        let (mut values, mut words) = (0, 0);
+        let mut values = 0;
+        let mut words = 0;
         for piece in pieces() {
             let column = piece.span.nearest(columns);
             let is_value =
@@ -149,7 +150,8 @@ pub fn depth(levels: &[Level<'_>], columns: &[Span], contents: &[Content], strok
     let has_values = contents.iter().any(|content| *content != Content::Words);
     let mut taken = 0;
     for (at, row) in rows.iter().enumerate().take(rows.len() - 1) {
-        let (above, below) = (&rows[..at], &rows[at + 1..]);
+        let above = &rows[..at];
+        let below = &rows[at + 1..];
         let is_open = !above.iter().any(|row| row.is_closed);
         let is_below_group = above.last().is_some_and(|row| row.ends_with_group);
         // Numbers name columns where the page sets them apart from the rows.
@@ -160,9 +162,10 @@ pub fn depth(levels: &[Level<'_>], columns: &[Span], contents: &[Content], strok
                 .is_some_and(|row| !row.is_bold);
         let lacks_label = !row.has_label && below.iter().all(|row| row.has_label);
         let is_ruled_off = row.is_closed && below.len() > 1 && below.iter().take(2).all(|row| !row.is_closed);
-        let is_set_apart = match is_below_group || (at == 0 && row.begins_with_group) {
-            true => lacks_label || is_bolder || is_ruled_off,
-            false => is_open && lacks_label && (row.is_closed || is_bolder),
+        let is_set_apart = if is_below_group || (at == 0 && row.begins_with_group) {
+            lacks_label || is_bolder || is_ruled_off
+        } else {
+            is_open && lacks_label && (row.is_closed || is_bolder)
         };
         if row.is_data && !is_set_apart {
             break;
@@ -192,11 +195,9 @@ pub fn depth(levels: &[Level<'_>], columns: &[Span], contents: &[Content], strok
 
 /// The columns between the borders on both sides of a text; none if it has no border within the table.
 fn boxed(piece: &Piece<'_>, level: &Level<'_>, columns: &[Span], strokes: &Strokes) -> Range<usize> {
-    let (first, last, middle) = (
-        columns[0].middle(),
-        columns[columns.len() - 1].middle(),
-        piece.span.middle(),
-    );
+    let first = columns[0].middle();
+    let last = columns[columns.len() - 1].middle();
+    let middle = piece.span.middle();
     let left = strokes.borders_at(level.middle(), first, middle).last();
     let right = strokes.borders_at(level.middle(), middle, last).next();
     match (left, right) {
@@ -230,7 +231,8 @@ impl<'a> Names<'a> {
             highest: vec![None; columns.len()],
         };
         for level in header.iter().rev() {
-            let (mut spans, repeated) = (Vec::<Range<usize>>::new(), made.repeated(level));
+            let mut spans = Vec::<Range<usize>>::new();
+            let repeated = made.repeated(level);
             for (at, piece) in level.pieces.iter().enumerate() {
                 let next = level.pieces.get(at + 1).map(|next| next.span.nearest(columns));
                 let free = spans.last().map_or(0, |span| span.end)..next.unwrap_or(columns.len());
@@ -281,14 +283,16 @@ impl<'a> Names<'a> {
                 .filter(|other| span.contains(&other.span.nearest(columns)));
             within.count() == 1 && (span.start > 0 || piece.span.nearest(columns) == 0)
         };
-        let (cell, rule) = (boxed(piece, level, columns, self.strokes), self.rule_below(piece));
+        let cell = boxed(piece, level, columns, self.strokes);
+        let rule = self.rule_below(piece);
         let mut ruled = rule.map(|rule| rule.covered(columns)).unwrap_or_default();
         if !cell.is_empty() {
             ruled = ruled.start.max(cell.start)..ruled.end.min(cell.end);
         }
         // Borders may be drawn only around groups of columns.
         let is_merged = |cell: &Range<usize>| {
-            let (left, right) = (columns[cell.start], columns[cell.end - 1]);
+            let left = columns[cell.start];
+            let right = columns[cell.end - 1];
             let mut below = self.highest[cell.clone()].iter().flatten();
             below.any(|(below, _)| {
                 self.strokes
@@ -337,7 +341,8 @@ impl<'a> Names<'a> {
 
     /// The columns of a text by its place alone. `free`: those that its neighbours leave.
     fn guessed(&mut self, piece: &Piece<'_>, level: &Level<'_>, free: Range<usize>) -> Range<usize> {
-        let (columns, size) = (self.columns, level.size);
+        let columns = self.columns;
+        let size = level.size;
         let nearest = piece.span.nearest(columns);
         let among = piece.span.among(columns);
         let own = among.start.max(free.start)..among.end.min(free.end);

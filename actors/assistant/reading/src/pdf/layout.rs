@@ -61,9 +61,10 @@ impl Layout {
         let is_text_layer = covered >= COVERED_MIN || glyphs.all.iter().all(|glyph| glyph.is_invisible);
         let mut directions: BTreeMap<i16, Vec<Glyph>> = BTreeMap::new();
         for glyph in glyphs.all {
-            match glyph.is_invisible && !is_text_layer {
-                true => self.has_hidden_text |= !glyphs.text[glyph.text].trim().is_empty(),
-                false => directions.entry(glyph.direction).or_default().push(glyph),
+            if glyph.is_invisible && !is_text_layer {
+                self.has_hidden_text |= !glyphs.text[glyph.text].trim().is_empty()
+            } else {
+                directions.entry(glyph.direction).or_default().push(glyph)
             }
         }
         let mut directions: Vec<_> = directions.into_iter().collect();
@@ -118,7 +119,8 @@ impl Layout {
             && let Block::Table(grid) = &blocks[last]
             && blocks.len() - last <= 1 + MARGIN_PARAGRAPHS_MAX
         {
-            (self.open_table, self.has_footer) = (Some(grid.clone()), last + 1 < blocks.len());
+            self.open_table = Some(grid.clone());
+            self.has_footer = last + 1 < blocks.len();
         }
     }
 
@@ -255,7 +257,8 @@ fn mark_parts(blocks: &mut [Block]) {
             && grid.columns.len() > 2
             && grid.continue_from(before)
         {
-            (before.has_unsure_extent, grid.has_unsure_extent) = (true, true);
+            before.has_unsure_extent = true;
+            grid.has_unsure_extent = true;
         }
     }
 }

@@ -31,9 +31,10 @@ impl Cell<'_> {
     pub fn text(&self) -> String {
         let mut text = String::new();
         for (at, phrase) in self.phrases.iter().enumerate() {
-            match self.has_mark && at == 1 {
-                true => text.extend([" ", &phrase.text]),
-                false => push_line(&mut text, &phrase.text),
+            if self.has_mark && at == 1 {
+                text.extend([" ", &phrase.text])
+            } else {
+                push_line(&mut text, &phrase.text)
             }
         }
         text
@@ -103,7 +104,8 @@ impl<'a> Line<'a> {
             && (!text.is_value() || !mark.text.contains(char::is_alphanumeric))
         {
             first.phrases.append(&mut item.phrases);
-            (first.right, first.has_mark) = (item.right, true);
+            first.right = item.right;
+            first.has_mark = true;
             cells.pop();
         }
         let longest = phrases.iter().max_by_key(|phrase| phrase.text.len());
@@ -171,9 +173,10 @@ pub fn of(mut phrases: Vec<&Phrase>) -> Vec<Line<'_>> {
                     .nth(1)
                     .is_some()
         };
-        match line.cells.iter().any(has_rows) {
-            true => lines.extend(band.chunk_by(|one, next| one.is_level_with(next)).map(Line::of)),
-            false => lines.push(line),
+        if line.cells.iter().any(has_rows) {
+            lines.extend(band.chunk_by(|one, next| one.is_level_with(next)).map(Line::of))
+        } else {
+            lines.push(line)
         }
     }
     lines

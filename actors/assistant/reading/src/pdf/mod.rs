@@ -90,7 +90,8 @@ pub fn read(file: Vec<u8>, sink: &mut Sink<'_>) -> Result<(), ReadError> {
     // Only scans need it.
     let parser = LazyCell::new(|| PdfParser::from_bytes(&file).ok());
     let mut layout = layout::Layout::default();
-    let (mut failure, mut is_any_read) = (None, false);
+    let mut failure = None;
+    let mut is_any_read = false;
     for (number, page) in pages {
         // One bad page costs only itself.
         let mut drawing = drawing::of(&backend, page).unwrap_or_else(|error| {
@@ -101,7 +102,8 @@ pub fn read(file: Vec<u8>, sink: &mut Sink<'_>) -> Result<(), ReadError> {
             }
         });
         let mut unread = Vec::from_iter(drawing.is_incomplete.then(|| UNDECODED.to_owned()));
-        let (mut comments, mut typed_letters) = (String::new(), 0);
+        let mut comments = String::new();
+        let mut typed_letters = 0;
         for annotation in annotations.by_page.remove(&page).unwrap_or_default() {
             match annotation {
                 Annotation::Typed(area, text) => {
@@ -140,7 +142,7 @@ pub fn read(file: Vec<u8>, sink: &mut Sink<'_>) -> Result<(), ReadError> {
         unread.into_iter().map(Part::Unread).try_for_each(&mut *sink)?;
         sink(Part::PageEnd)?;
     }
-    if let Some(error) = failure.as_ref().filter(|_| !is_any_read) {
+    if !is_any_read && let Some(error) = failure.as_ref() {
         return Err(unreadable(error));
     }
     if backend.integrity().pages_incomplete() {
@@ -170,7 +172,8 @@ fn pictures_on(parser: &PdfParser, page: u32) -> (Vec<Vec<u8>>, bool) {
         pages: PageSelection::Pages(vec![page]),
         ..PageStreamOptions::default()
     };
-    let (mut pictures, mut are_decoded) = (Vec::new(), true);
+    let mut pictures = Vec::new();
+    let mut are_decoded = true;
     // A picture that cannot be read costs only itself.
     let _ = parser.for_each_page(options, |event| {
         if let ParseEvent::PageParsed(page) = event {

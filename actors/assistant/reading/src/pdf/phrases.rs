@@ -165,9 +165,11 @@ fn is_copy(chain: &Chain<'_>, word: &Word) -> bool {
 
 /// How badly a word continues a chain; `None` if it does not.
 fn distance(chain: &Chain<'_>, word: &Word, draws_spaces: bool, borders: &Rules) -> Option<f32> {
-    let (last, base) = (chain.words.last()?, chain.base);
+    let last = chain.words.last()?;
+    let base = chain.base;
     let size = base.size.max(word.size);
-    let (gap, shift) = ((word.left - last.right) / size, (word.y - base.y).abs() / size);
+    let gap = (word.left - last.right) / size;
+    let shift = (word.y - base.y).abs() / size;
     let is_next = word.order == last.order + 1;
     let is_script = base.size.min(word.size) < 0.9 * size && gap < 0.5;
     let has_space = word.spaces_before > 0 || last.has_space_behind;
@@ -222,7 +224,9 @@ fn phrase(words: &[&Word]) -> Option<Phrase> {
             && word.text.chars().filter(|sign| sign.is_alphanumeric()).count() <= MARK_CHARS_MAX
     };
     let begins_with_mark = is_mark(first, main);
-    let (mut text, mut before, mut is_raised) = (String::new(), None::<&Word>, false);
+    let mut text = String::new();
+    let mut before = None::<&Word>;
+    let mut is_raised = false;
     let mut seams = Vec::with_capacity(words.len() - 1);
     let mut base = if begins_with_mark { main } else { first };
     for (at, &word) in words.iter().enumerate() {
@@ -265,15 +269,17 @@ fn phrase(words: &[&Word]) -> Option<Phrase> {
             is_struck: word.is_struck,
             is_hidden: false,
         };
-        match look == Look::default() {
-            true => text.push_str(&word.text),
-            false => push_run(&mut text, &word.text, look),
+        if look == Look::default() {
+            text.push_str(&word.text)
+        } else {
+            push_run(&mut text, &word.text, look)
         }
     }
     if !text.is_ascii() {
         let read: String = in_reading_order(&text).nfc().collect();
         if read != text {
-            (text, seams) = (read, Vec::new());
+            text = read;
+            seams = Vec::new();
         }
     }
     Some(Phrase {
@@ -313,7 +319,8 @@ fn in_reading_order(text: &str) -> String {
     };
     let text = reorder_bidi(&format!("{mark}{text}")).replace(mark, "");
     // Some fonts name the shape of a bracket, others its meaning.
-    let (opening, closing) = (text.find('('), text.find(')'));
+    let opening = text.find('(');
+    let closing = text.find(')');
     if closing.is_none() || closing > opening || text.rfind('(') < text.rfind(')') {
         return text;
     }

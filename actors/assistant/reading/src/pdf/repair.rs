@@ -74,7 +74,8 @@ impl Update {
     }
 
     fn written(self, file: &[u8], document: &RawDocument) -> Vec<u8> {
-        let (mut update, mut places) = (b"\n".to_vec(), String::new());
+        let mut update = b"\n".to_vec();
+        let mut places = String::new();
         for (number, body) in self.objects {
             let place = file.len() + update.len();
             places.push_str(&format!("{number} 1\n{place:010} 00000 n \n"));
@@ -84,9 +85,12 @@ impl Update {
         }
         // Without a usable table, all objects of a file are searched for.
         let before = xref::find_startxref(file).ok();
-        let Some(before) = before.filter(|_| !document.xref_reconstructed()) else {
+        let Some(before) = before else {
             return update;
         };
+        if document.xref_reconstructed() {
+            return update;
+        }
         let table = file.len() + update.len();
         update.extend(format!("xref\n{places}trailer\n").bytes());
         let kept = document.trailer().iter();

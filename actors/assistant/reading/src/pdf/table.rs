@@ -35,12 +35,15 @@ pub struct Table {
 pub fn find(lines: &[Line<'_>], strokes: &Strokes, open: Option<&Grid>) -> Vec<Table> {
     let ties = frames::ties(lines, strokes);
     let is_tied = |at: usize| ties.get(at) == Some(&true);
-    let (mut tables, mut at, mut free) = (Vec::<Table>::new(), 0, 0);
+    let mut tables = Vec::<Table>::new();
+    let mut at = 0;
+    let mut free = 0;
     while at < lines.len() {
         let mut last = at;
-        while let Some(next) = match is_tied(last + 1) {
-            true => Some(last + 1),
-            false => next_row(lines, last).filter(|&next| !is_frame_edge(lines, last, next, &ties, strokes)),
+        while let Some(next) = if is_tied(last + 1) {
+            Some(last + 1)
+        } else {
+            next_row(lines, last).filter(|&next| !is_frame_edge(lines, last, next, &ties, strokes))
         } {
             last = next;
         }
@@ -50,7 +53,8 @@ pub fn find(lines: &[Line<'_>], strokes: &Strokes, open: Option<&Grid>) -> Vec<T
         };
         if core.len() > 1 || (core.len() == 1 && is_rest()) {
             let table = table(lines, free, core, strokes);
-            (last, free) = (last.max(table.lines.end - 1), table.lines.end);
+            last = last.max(table.lines.end - 1);
+            free = table.lines.end;
             tables.push(table);
         }
         at = last + 1;
@@ -68,7 +72,8 @@ pub fn find(lines: &[Line<'_>], strokes: &Strokes, open: Option<&Grid>) -> Vec<T
 
 /// Whether a frame begins or ends between two rows, and what stands outside is a caption, a note or another table.
 fn is_frame_edge(lines: &[Line<'_>], last: usize, next: usize, ties: &[bool], strokes: &Strokes) -> bool {
-    let (above, below) = (&lines[last], &lines[next]);
+    let above = &lines[last];
+    let below = &lines[next];
     let is_tied = |at: usize| ties.get(at) == Some(&true);
     if is_tied(last) {
         let is_closed = above.has_amounts() && strokes.above(lines, last + 1).next().is_some();
@@ -95,7 +100,10 @@ fn is_frame_edge(lines: &[Line<'_>], last: usize, next: usize, ties: &[bool], st
 /// Leaves out the title and the notes that share a frame with a table, and short lines above its names.
 fn without_texts(lines: &[Line<'_>], run: Range<usize>, ties: &[bool], strokes: &Strokes) -> Range<usize> {
     let is_row = |at: &usize| (2..=COLUMNS_MAX).contains(&lines[*at].cells.len());
-    let (Some(mut first), Some(mut last)) = (run.clone().find(is_row), run.clone().rfind(is_row)) else {
+    let Some(mut first) = run.clone().find(is_row) else {
+        return run.start..run.start;
+    };
+    let Some(mut last) = run.clone().rfind(is_row) else {
         return run.start..run.start;
     };
     let rows = &lines[first..=last];
@@ -286,7 +294,8 @@ fn table(all: &[Line<'_>], free: usize, core: Range<usize>, strokes: &Strokes) -
 
 /// Whether the line above a table names a group of its columns: a rule of its own leaves out the first column.
 fn is_group(all: &[Line<'_>], table: Range<usize>, strokes: &Strokes) -> bool {
-    let (line, first) = (&all[table.start - 1], &all[table.start]);
+    let line = &all[table.start - 1];
+    let first = &all[table.start];
     let Some(row) = all[table.clone()].iter().rfind(|row| row.cells.len() > 1) else {
         return false;
     };
@@ -352,14 +361,16 @@ fn joins(lines: &[Line<'_>], strokes: &Strokes) -> Vec<bool> {
     let is_within = |at: usize| is_drawn_within(&lines[at], &lines[at - 1]);
     let is_drawn_by_columns = lines.len() > 2 && (1..lines.len()).all(is_within);
     let mut joins = vec![false; lines.len()];
-    let (mut above, mut row) = (0, 0);
+    let mut above = 0;
+    let mut row = 0;
     for below in (1..lines.len()).filter(|&at| lines[at].cells.len() > 1) {
         let gaps = above + 1..=below;
         let widest = gaps.clone().map(pitch).fold(0.0, f32::max);
         let has_rule = gaps.clone().any(is_ruled);
         let is_even = gaps.clone().all(|at| pitch(at) > CLOSER * widest);
         for at in gaps {
-            let (line, before) = (&lines[at], &lines[at - 1]);
+            let line = &lines[at];
+            let before = &lines[at - 1];
             // The rest of a cell is drawn directly after its beginning, and after the cells to its left.
             let is_wrapped = |one: &Cell<'_>, rest: &Cell<'_>| {
                 !is_drawn_by_columns

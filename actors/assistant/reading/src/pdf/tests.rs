@@ -37,12 +37,14 @@ pub(super) fn pdf_with(content: &str, objects: &[&str]) -> Vec<u8> {
         ),
         &format!("<</Length {}>>stream\n{content}\nendstream", content.len()),
     ];
-    let (mut file, mut places) = ("%PDF-1.4\n".to_owned(), String::new());
+    let mut file = "%PDF-1.4\n".to_owned();
+    let mut places = String::new();
     for (number, object) in (1..).zip(page.iter().chain(objects)) {
         places.push_str(&format!("{:010} 00000 n \n", file.len()));
         file.push_str(&format!("{number} 0 obj{object}endobj\n"));
     }
-    let (table, size) = (file.len(), 5 + objects.len());
+    let table = file.len();
+    let size = 5 + objects.len();
     file.push_str(&format!("xref\n0 {size}\n0000000000 65535 f \n{places}"));
     file.push_str(&format!(
         "trailer<</Size {size}/Root 1 0 R>>\nstartxref\n{table}\n%%EOF"
@@ -51,7 +53,8 @@ pub(super) fn pdf_with(content: &str, objects: &[&str]) -> Vec<u8> {
 }
 
 pub(super) fn parts(file: Vec<u8>) -> (String, usize) {
-    let (mut text, mut pictures) = (String::new(), 0);
+    let mut text = String::new();
+    let mut pictures = 0;
     read(file, &mut |part| {
         match part {
             Part::Text(said) => text.push_str(&said),
@@ -167,7 +170,8 @@ fn raised_struck_and_doubled_text_is_read_as_it_is_seen() {
 
 #[test]
 fn hidden_text_is_left_out_and_a_cut_number_is_whole() {
-    let (shown, other) = (drawn(&[(40, 260, "Open")]), drawn(&[(40, 200, "Sold out")]));
+    let shown = drawn(&[(40, 260, "Open")]);
+    let other = drawn(&[(40, 200, "Sold out")]);
     for hiding in ["3 Tr", "1 g", "0 250 400 50 re W n", "1 0 0 1 500 0 cm"] {
         assert_eq!(
             lines_of(&format!("{shown} {hiding} {other}")),
@@ -215,10 +219,8 @@ fn an_invoice_keeps_its_rows_in_any_order_of_drawing_and_when_turned() {
 
 #[test]
 fn columns_are_read_one_after_the_other_in_any_order_of_drawing() {
-    let (left, right) = (
-        "the ferry leaves at the full hour and",
-        "the pilot boards at the outer buoy",
-    );
+    let left = "the ferry leaves at the full hour and";
+    let right = "the pilot boards at the outer buoy";
     let lines = (0..6).flat_map(|line| [(20, 260 - 12 * line, left), (210, 260 - 12 * line, right)]);
     let mut lines: Vec<_> = lines.collect();
     let whole = [[left; 6], [right; 6]].concat().join(" ");

@@ -28,27 +28,34 @@ pub fn insert(glyphs: &mut Glyphs, area: Area, text: &str, direction: i16) {
     let is_level = |glyph: &Glyph| (upright.apply(glyph.start).1 - baseline).abs() < LEVEL_MAX * SIZE_POINTS;
     let distance = |glyph: &Glyph| {
         let (x, y) = upright.apply(glyph.start);
-        match is_level(glyph) {
-            true => (false, (x - middle).abs() as u32),
-            false => (true, (x - area.low.0).hypot(y - area.low.1) as u32),
+        if is_level(glyph) {
+            (false, (x - middle).abs() as u32)
+        } else {
+            (true, (x - area.low.0).hypot(y - area.low.1) as u32)
         }
     };
     let printed = all
         .iter()
         .enumerate()
         .filter(|(_, glyph)| glyph.direction == direction && !letters[glyph.text.clone()].trim().is_empty());
-    let (mut left, mut y, mut size) = (area.low.0, baseline, SIZE_POINTS.min(area.height()));
-    let (mut right, mut object) = (None, u32::MAX - all.len() as u32);
+    let mut left = area.low.0;
+    let mut y = baseline;
+    let mut size = SIZE_POINTS.min(area.height());
+    let mut right = None;
+    let mut object = u32::MAX - all.len() as u32;
     // The layout follows the order of drawing, in which the text must be next to its label, too.
     let at = match printed.min_by_key(|(_, glyph)| distance(glyph)) {
         Some((at, label)) if is_level(label) => {
-            let (start, end) = (upright.apply(label.start), upright.apply(label.end));
-            (y, size) = (end.1, label.size);
+            let start = upright.apply(label.start);
+            let end = upright.apply(label.end);
+            y = end.1;
+            size = label.size;
             let is_before = start.0 < middle;
             if is_before {
                 left = left.max(end.0 + SPACE * size);
             } else if start.0 - left < TICK_WIDTH_MAX * size {
-                (right, object) = (Some(start.0 - SPACE * size), label.object);
+                right = Some(start.0 - SPACE * size);
+                object = label.object;
             }
             at + usize::from(is_before)
         }

@@ -92,7 +92,8 @@ pub fn of(glyphs: &[Glyph], text: &str) -> Vec<Word> {
             && (one.object == next.object || gap(one, next) < SPACE_MIN)
     };
     let draws_spaces = glyphs.iter().any(is_space);
-    let (mut words, mut spaces) = (Vec::<Word>::new(), 0);
+    let mut words = Vec::<Word>::new();
+    let mut spaces = 0;
     for run in glyphs.chunk_by(goes_on) {
         let pairs = run.windows(2).filter(|pair| !pair.iter().any(is_space));
         // Single digits with gaps are numbers of their own, unless the page draws its spaces.
@@ -111,7 +112,8 @@ pub fn of(glyphs: &[Glyph], text: &str) -> Vec<Word> {
                     .get(at + 1)
                     .is_none_or(|next| next.start.0 - glyph.start.0 > 0.05 * glyph.size)
                 {
-                    (before, spaces) = (None, spaces + 1);
+                    before = None;
+                    spaces = spaces + 1;
                     if let Some(word) = words.last_mut() {
                         word.has_space_behind |= (glyph.start.0 - word.right).abs() < word.size;
                     }
@@ -180,7 +182,8 @@ fn mark_even_spaces(words: &mut [Word]) {
             .count()
             > 1;
         if is_even && has_words && (second.spaces_before, third.spaces_before) == (1, 1) {
-            (second.is_evenly_spaced, third.is_evenly_spaced) = (true, true);
+            second.is_evenly_spaced = true;
+            third.is_evenly_spaced = true;
         }
     }
 }

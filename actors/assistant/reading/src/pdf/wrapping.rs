@@ -10,7 +10,9 @@ const CONJUNCTIONS: [&str; 12] = [
 /// Adds the next line of a paragraph or cell. A divided word becomes whole, and two numbers stay two.
 pub fn push_line(text: &mut String, line: &str) {
     let mut end = text.chars().rev();
-    let (last, before, earlier) = (end.next(), end.next(), end.next());
+    let last = end.next();
+    let before = end.next();
+    let earlier = end.next();
     let mut start = line.chars();
     let (Some(last), Some(first), second) = (last, start.next(), start.next()) else {
         return text.push_str(line);

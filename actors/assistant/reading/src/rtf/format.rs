@@ -5,7 +5,8 @@ use super::{Reader, Role, Target};
 
 impl Reader {
     pub(super) fn format(&mut self, word: &str, number: Option<i32>) {
-        let (is_on, value) = (number != Some(0), number.unwrap_or_default());
+        let is_on = number != Some(0);
+        let value = number.unwrap_or_default();
         let group = &mut self.group;
         match word {
             "ansicpg" => self.encoding = of_code_page(value),

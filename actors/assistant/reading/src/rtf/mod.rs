@@ -135,12 +135,14 @@ impl Reader {
     fn open(&mut self) {
         self.end_run();
         self.groups.push(self.group);
-        (self.group.role, self.to_skip) = (None, 0);
+        self.group.role = None;
+        self.to_skip = 0;
     }
 
     fn close(&mut self) {
         self.end_run();
-        (self.to_skip, self.is_optional) = (0, false);
+        self.to_skip = 0;
+        self.is_optional = false;
         // The last paragraph needs no end.
         if self.groups.len() == 1 {
             self.end_paragraph();
@@ -180,8 +182,12 @@ impl Reader {
         self.flow.open();
         self.outer_stories.push(take(&mut self.story));
         let group = &mut self.group;
-        (group.role, group.target, group.is_in_cell, group.heading) = (Some(role), Target::Page, false, 0);
-        (group.font.look.is_raised, group.is_in_note) = (false, role == Role::Footnote);
+        group.role = Some(role);
+        group.target = Target::Page;
+        group.is_in_cell = false;
+        group.heading = 0;
+        group.font.look.is_raised = false;
+        group.is_in_note = role == Role::Footnote;
         group.is_in_margin |= matches!(role, Role::Header | Role::Footer);
     }
 
@@ -269,9 +275,10 @@ impl Reader {
         self.end_run();
         let is_optional = replace(&mut self.is_optional, word == "*");
         if !self.destination(word) {
-            match is_optional && (word != "cs" || self.group.target == Target::Styles) {
-                true => self.group.target = Target::Skipped,
-                false => self.format(word, number),
+            if is_optional && (word != "cs" || self.group.target == Target::Styles) {
+                self.group.target = Target::Skipped;
+            } else {
+                self.format(word, number)
             }
         }
     }
@@ -305,14 +312,12 @@ impl Reader {
             "shptxt" | "dptxbxtext" if is_new => self.begin_story(Role::TextBox),
             "listtext" | "pntext" | "fldinst" if is_new => {
                 self.aside.clear();
-                (self.group.target, self.group.role) = (
-                    Target::Aside,
-                    Some(if word == "fldinst" {
-                        Role::Instruction
-                    } else {
-                        Role::Label
-                    }),
-                );
+                self.group.target = Target::Aside;
+                self.group.role = Some(if word == "fldinst" {
+                    Role::Instruction
+                } else {
+                    Role::Label
+                });
             }
             // No page has the number that was saved.
             "fldrslt"

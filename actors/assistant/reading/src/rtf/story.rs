@@ -44,7 +44,8 @@ impl Story {
                 .map(|(edge, _)| *edge)
                 .collect();
         }
-        let (mut row, mut column) = (Vec::new(), 0);
+        let mut row = Vec::new();
+        let mut column = 0;
         let is_merged = self.cells.len() < self.grid.len();
         for (at, blocks) in take(&mut self.cells).into_iter().enumerate() {
             let (edge, continues_above) = self.edges.get(at).copied().unwrap_or_default();

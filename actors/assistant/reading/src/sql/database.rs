@@ -148,9 +148,12 @@ fn load(
     table.place_as(written);
 
     let mut insert = create(&table, connection, number)?;
-    let (mut shown_names, mut stored_names) = (Names::new(survey.groups), Names::new(survey.groups));
-    let (mut values, mut totals) = (Vec::new(), Vec::new());
-    let (mut doubtful_totals, mut doubtful_rows) = (Vec::new(), Vec::new());
+    let mut shown_names = Names::new(survey.groups);
+    let mut stored_names = Names::new(survey.groups);
+    let mut values = Vec::new();
+    let mut totals = Vec::new();
+    let mut doubtful_totals = Vec::new();
+    let mut doubtful_rows = Vec::new();
     let mut unnamed = 0;
     for mut row in written.rows(text, layout) {
         let mut stored = row.values(notation.sign).into_owned();
@@ -181,7 +184,11 @@ fn load(
         values.push(Value::Integer(row.at as i64));
         for (at, column) in types.iter().enumerate() {
             let cell = row.cells.get(at).map_or("", |cell| &**cell);
-            let own = stored.get(at).filter(|_| column.kind != ColumnType::Text);
+            let own = if column.kind != ColumnType::Text {
+                stored.get(at)
+            } else {
+                None
+            };
             let value = column.value(own.map_or(cell, |own| own));
             let misfit = value.is_none().then(|| cell.to_owned());
             values.push(value.unwrap_or(Value::Null));
@@ -213,7 +220,8 @@ fn load(
     }
     // A name in the middle of a merged cell looks like that of a single row.
     if survey.groups == 0 && unnamed > 1 && 3 * unnamed >= table.rows && unnamed < table.rows {
-        let (rows, name) = (counted(unnamed, "row"), survey.name(0));
+        let rows = counted(unnamed, "row");
+        let name = survey.name(0);
         table.add_doubt(format!(
             "{rows} have nothing in “{name}”, and may belong to a name in another row."
         ));
@@ -227,7 +235,8 @@ fn load(
         ));
     }
     if !totals.is_empty() {
-        let (count, rows) = (counted(survey.totals.left_out.len(), "row"), totals.join("; "));
+        let count = counted(survey.totals.left_out.len(), "row");
+        let rows = totals.join("; ");
         table
             .notes
             .push(format!("Left out as totals of other rows: {count} ({rows})."));
@@ -287,14 +296,16 @@ impl Table {
 
     /// A table without rows.
     fn new(header: &[Cow<'_, str>], survey: &Survey, columns: &[Column]) -> Self {
-        let (mut table, mut taken) = (Self::default(), Taken::default());
+        let mut table = Self::default();
+        let mut taken = Taken::default();
         let numbers = ColumnType::Number {
             unit: String::new(),
             is_whole: true,
         };
         table.columns.push((taken.unique(ROW_COLUMN), numbers.clone()));
         for (at, column) in columns.iter().enumerate() {
-            let (name, misfits) = (taken.unique(&survey.name(at)), column.misfits);
+            let name = taken.unique(&survey.name(at));
+            let misfits = column.misfits;
             if matches!(column.kind, ColumnType::Number { is_whole: false, .. }) {
                 table.fractions.push(Fractions {
                     name: name.clone(),
@@ -329,10 +340,8 @@ impl Table {
             }
         }
         if survey.hidden_rows > 0 {
-            let (name, rows) = (
-                taken.unique(HIDDEN_COLUMN),
-                counted(survey.hidden_rows, "hidden row"),
-            );
+            let name = taken.unique(HIDDEN_COLUMN);
+            let rows = counted(survey.hidden_rows, "hidden row");
             table.add_doubt(format!(
                 "The sheet has {rows}; hidden rows count like the others."
             ));

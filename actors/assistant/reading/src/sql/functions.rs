@@ -41,7 +41,8 @@ pub fn add_functions(connection: &Connection) -> rusqlite::Result<()> {
     ];
     for (name, function) in of_pairs {
         connection.create_scalar_function(name, 2, flags, move |call| {
-            let (one, other) = (call.get::<Option<f64>>(0)?, call.get::<Option<f64>>(1)?);
+            let one = call.get::<Option<f64>>(0)?;
+            let other = call.get::<Option<f64>>(1)?;
             Ok(one.zip(other).map(|(one, other)| function(one, other)))
         })?;
     }

@@ -66,7 +66,8 @@ pub struct Taken(HashSet<String>);
 impl Taken {
     /// This name, with a number if it is in use.
     pub fn unique(&mut self, wanted: &str) -> String {
-        let (mut name, mut number) = (wanted.to_owned(), 1);
+        let mut name = wanted.to_owned();
+        let mut number = 1;
         while !self.0.insert(name.to_lowercase()) {
             number += 1;
             name = format!("{wanted}_{number}");

@@ -141,7 +141,8 @@ pub fn run(sql: &str, tables: &[Bound], within: Duration) -> Result<Rows, QueryE
         columns: statement.column_names().map(str::to_owned).collect(),
         ..Rows::default()
     };
-    let (rounding, mut bytes) = (Rounding::of(sql, tables), 0);
+    let rounding = Rounding::of(sql, tables);
+    let mut bytes = 0;
     let mut rows = statement.query([])?;
     while let Some(row) = rows.next()? {
         let mut values = Vec::new();
@@ -177,7 +178,8 @@ fn bind(connection: &Connection, tables: &[Bound]) -> rusqlite::Result<()> {
             .iter()
             .filter(|table| Arc::ptr_eq(&table.database, database))
         {
-            let (name, number) = (quoted(&table.name), table.number);
+            let name = quoted(&table.name);
+            let number = table.number;
             connection.execute_batch(&format!(
                 "CREATE TEMP {kind} {name} AS SELECT * FROM d{place}.t{number}"
             ))?;
@@ -220,7 +222,9 @@ impl Rounding {
 
     /// Only columns that the statement names count: beside amounts, a table may have shares with many decimals.
     fn of(sql: &str, tables: &[Bound]) -> Self {
-        let (sql, mut decimals, mut magnitude) = (sql.to_lowercase(), 0, 0.0);
+        let sql = sql.to_lowercase();
+        let mut decimals = 0;
+        let mut magnitude = 0.0;
         for column in tables.iter().flat_map(|bound| &bound.table().fractions) {
             if sql.contains(&column.name.to_lowercase()) {
                 decimals = decimals.max(column.decimals.min(Self::DIGITS));
@@ -238,9 +242,10 @@ impl Rounding {
         }
         let read = |text: String| text.parse::<f64>().unwrap_or(number);
         let as_cells = read(format!("{number:.*}", self.decimals));
-        let rounded = match (number - as_cells).abs() <= self.error_max {
-            true => as_cells,
-            false => read(format!("{number:.*e}", Self::DIGITS - 1)),
+        let rounded = if (number - as_cells).abs() <= self.error_max {
+            as_cells
+        } else {
+            read(format!("{number:.*e}", Self::DIGITS - 1))
         };
         // Adding 0 turns -0 into 0.
         Value::from(rounded + 0.0)

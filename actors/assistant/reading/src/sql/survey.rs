@@ -46,7 +46,8 @@ impl Survey {
                 .collect(),
             ..Self::default()
         };
-        let (mut held, mut widest) = (Vec::new(), header.len());
+        let mut held = Vec::new();
+        let mut widest = header.len();
         for row in rows {
             if row.is_struck() {
                 survey.struck_rows += 1;
@@ -76,9 +77,12 @@ impl Survey {
     pub fn columns(&self) -> Vec<Column> {
         let tallies = self.tallies.iter().enumerate();
         tallies
-            .map(|(at, tally)| match self.texts.contains(&at) {
-                true => Column::text(None),
-                false => tally.column(&self.name(at), self.notation()),
+            .map(|(at, tally)| {
+                if self.texts.contains(&at) {
+                    Column::text(None)
+                } else {
+                    tally.column(&self.name(at), self.notation())
+                }
             })
             .collect()
     }

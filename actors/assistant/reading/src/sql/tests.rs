@@ -244,7 +244,8 @@ fn nameless_rest_puts_the_table_before_it_in_doubt() {
 
 #[test]
 fn doubt_about_one_part_holds_for_the_whole_table() {
-    let (names, doubt) = ("| Boat | Fee |\n| --- | --- |\n", Unsure::Names.sentence());
+    let names = "| Boat | Fee |\n| --- | --- |\n";
+    let doubt = Unsure::Names.sentence();
     let text = format!(
         "Fees\n\n{names}| Tern | 12 |\n\n{doubt}\n\n{names}| Gull | 30 |\n\n{doubt}\n\n{names}| Swan | 7 |\n\n\
          | Pier | Berths |\n| --- | --- |\n| East | 4 |\n"

@@ -62,8 +62,11 @@ impl UnsureRows {
 }
 
 pub fn written(text: &str) -> Vec<Written<'_>> {
-    let (mut tables, mut heading, mut may_continue) = (Vec::<Written<'_>>::new(), None, false);
-    let (mut is_hidden, mut stated) = (false, Vec::new());
+    let mut tables = Vec::<Written<'_>>::new();
+    let mut heading = None;
+    let mut may_continue = false;
+    let mut is_hidden = false;
+    let mut stated = Vec::new();
     for block in blocks(text, 0..text.len(), true) {
         match block {
             Block::Prose(range) => {
@@ -73,11 +76,13 @@ pub fn written(text: &str) -> Vec<Written<'_>> {
                         is_hidden = line.ends_with(HIDDEN_SHEET);
                     }
                     let line = line.strip_suffix(HIDDEN_SHEET).unwrap_or(line);
-                    (heading, may_continue) = (Some(line.trim_start_matches('#').trim()), false);
+                    heading = Some(line.trim_start_matches('#').trim());
+                    may_continue = false;
                 }
             }
             Block::Table { names, caption, rows } => {
-                let (header, caption) = (text[names].trim(), text[caption].trim());
+                let header = text[names].trim();
+                let caption = text[caption].trim();
                 let at = rows.start;
                 let continues = |last: &&mut Written<'_>| {
                     may_continue && last.header == header && (caption.is_empty() || caption == last.caption)

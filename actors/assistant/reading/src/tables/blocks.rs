@@ -76,7 +76,8 @@ pub fn blocks(text: &str, range: Range<usize>, is_markdown: bool) -> Vec<Block> 
             rest: &text[rows.end..range.end],
             at: rows.end,
         };
-        (prose, caption) = (rows.end..rows.end, rows.end..rows.end);
+        prose = rows.end..rows.end;
+        caption = rows.end..rows.end;
     }
     push_prose(&mut found, text, &mut prose);
     found
@@ -128,7 +129,8 @@ impl Iterator for Lines<'_> {
     fn next(&mut self) -> Option<Range<usize>> {
         let line = self.rest.split_inclusive('\n').next()?;
         let range = self.at..self.at + line.len();
-        (self.rest, self.at) = (&self.rest[line.len()..], range.end);
+        self.rest = &self.rest[line.len()..];
+        self.at = range.end;
         Some(range)
     }
 }

@@ -87,7 +87,8 @@ fn without_comments(cell: &str) -> &str {
 
 /// Links as their words, without references to footnotes, and with raised digits as characters of their own.
 fn without_links(text: &str) -> Cow<'_, str> {
-    let (mut plain, mut rest) = (String::new(), text);
+    let mut plain = String::new();
+    let mut rest = text;
     while let Some(at) = rest.find(['[', '<']) {
         let (before, markup) = rest.split_at(at);
         plain.push_str(before);
@@ -102,9 +103,10 @@ fn without_links(text: &str) -> Cow<'_, str> {
             }
         };
     }
-    match plain.is_empty() && rest.len() == text.len() {
-        true => Cow::Borrowed(text),
-        false => Cow::Owned(plain + rest),
+    if plain.is_empty() && rest.len() == text.len() {
+        Cow::Borrowed(text)
+    } else {
+        Cow::Owned(plain + rest)
     }
 }
 
@@ -140,9 +142,10 @@ fn without_marks(text: &str) -> &str {
         value = shorter.trim();
     }
     let first = value.chars().find(|letter| letter.is_alphanumeric());
-    match first.is_some_and(|first| first.is_ascii_digit()) {
-        true => value,
-        false => text,
+    if first.is_some_and(|first| first.is_ascii_digit()) {
+        value
+    } else {
+        text
     }
 }
 

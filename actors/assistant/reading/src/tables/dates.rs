@@ -65,7 +65,8 @@ impl Moment {
         let mut numbers = text
             .split(|letter: char| !letter.is_ascii_digit())
             .filter(|part| !part.is_empty());
-        let (first, second) = (numbers.next()?, numbers.next()?);
+        let first = numbers.next()?;
+        let second = numbers.next()?;
         let Some(third) = numbers.next() else {
             return named(text).map(Self::certain);
         };
@@ -135,7 +136,10 @@ pub fn compact(text: &str) -> Option<Date> {
 
 /// A year of which only the last two digits are written.
 fn whole_year(digits: &str) -> Option<i16> {
-    let year: i16 = digits.parse().ok().filter(|_| digits.len() == 2)?;
+    let year: i16 = digits.parse().ok()?;
+    if digits.len() != 2 {
+        return None;
+    }
     Some(year + if year > SHORT_YEAR_MAX { 1900 } else { 2000 })
 }
 

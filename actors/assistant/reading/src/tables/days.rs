@@ -20,7 +20,8 @@ pub fn day_and_month(text: &str, is_day_first: bool) -> Option<(i8, i8)> {
     let mut parts = text
         .split(|letter: char| !letter.is_alphanumeric())
         .filter(|part| !part.is_empty());
-    let (first, second) = (parts.next()?, parts.next()?);
+    let first = parts.next()?;
+    let second = parts.next()?;
     if parts.next().is_some() {
         return None;
     }
@@ -34,12 +35,16 @@ pub fn day_and_month(text: &str, is_day_first: bool) -> Option<(i8, i8)> {
             if !has_slash && !text.ends_with('.') {
                 return None;
             }
-            let (day, month) = match has_slash && !is_day_first {
-                true => (second, first),
-                false => (first, second),
+            let (day, month) = if has_slash && !is_day_first {
+                (second, first)
+            } else {
+                (first, second)
             };
             let month: i8 = month.parse().ok()?;
-            let day = day_of(day).filter(|_| (1..=12).contains(&month))?;
+            let day = day_of(day)?;
+            if !(1..=12).contains(&month) {
+                return None;
+            }
             Some((day, month))
         }
     }

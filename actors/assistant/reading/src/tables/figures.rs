@@ -66,7 +66,8 @@ impl<'a> Figure<'a> {
             return None;
         }
         let is_sign = |letter| is_blank(letter) || is_minus(letter) || matches!(letter, '+' | '(' | ')');
-        let (prefix, suffix) = (before.trim_matches(is_sign), behind.trim_matches(is_sign));
+        let prefix = before.trim_matches(is_sign);
+        let suffix = behind.trim_matches(is_sign);
         let is_apart = before.trim_start().contains(is_blank);
         let is_money = is_currency(prefix) && (is_apart || prefix.contains(is_currency_sign));
         let (scale, unit) = match (prefix, scaled(suffix)) {
@@ -94,7 +95,9 @@ impl<'a> Figure<'a> {
     /// The digits with which a text begins, and the text behind them.
     fn unsigned(text: &'a str) -> Option<(Self, &'a str)> {
         // Each group of digits with the separator before it.
-        let (mut digits, mut groups, mut behind) = (String::new(), vec![(' ', 0_usize)], text);
+        let mut digits = String::new();
+        let mut groups = vec![(' ', 0_usize)];
+        let mut behind = text;
         let mut letters = text.chars();
         while let Some(letter) = letters.next() {
             if let Some(digit) = digit(letter) {
@@ -124,7 +127,11 @@ impl<'a> Figure<'a> {
             }
         }
         let (&(last, length), others) = groups.split_last()?;
-        let sign = sign_of(last).filter(|_| others.iter().all(|(other, _)| *other != last));
+        let sign = if others.iter().all(|(other, _)| *other != last) {
+            sign_of(last)
+        } else {
+            None
+        };
         let may_be_groups = are_thousands(&groups) && !digits.starts_with('0') && power.is_none();
         let (separator, whole, decimals) = match sign {
             Some(sign) if may_be_groups => (Separator::Either(sign), others, 0),

@@ -54,9 +54,10 @@ impl<'a> Content<'a> {
         if !cell.contains(char::is_numeric) {
             // Accounting formats show a zero as "$ -".
             let currency = cell.strip_suffix('-').or_else(|| cell.strip_prefix('-'));
-            return match currency.is_some_and(|currency| is_known_currency(currency.trim())) {
-                true => Self::Missing,
-                false => Self::Words { has_digits: false },
+            return if currency.is_some_and(|currency| is_known_currency(currency.trim())) {
+                Self::Missing
+            } else {
+                Self::Words { has_digits: false }
             };
         }
         if is_code(cell) {

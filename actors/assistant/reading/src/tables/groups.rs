@@ -25,11 +25,18 @@ pub fn columns(
 }
 
 fn names_groups(rows: &[Row<'_>], column: usize, is_total: impl Fn(&Row<'_>) -> bool) -> bool {
-    let (mut known, mut name, mut current, mut is_below_name) = (HashSet::new(), None, None, false);
-    let (mut groups, mut unnamed, mut all) = (0, 0, 0);
+    let mut known = HashSet::new();
+    let mut name = None;
+    let mut current = None;
+    let mut is_below_name = false;
+    let mut groups = 0;
+    let mut unnamed = 0;
+    let mut all = 0;
     for row in rows {
         if (0..column).any(|outer| !is_empty(row, outer)) {
-            (known, name, current) = (HashSet::new(), None, None);
+            known = HashSet::new();
+            name = None;
+            current = None;
         }
         let own = row.cells.get(column).filter(|cell| !cell.is_empty());
         // A heading, or a total above its rows, may have the name.
@@ -38,16 +45,19 @@ fn names_groups(rows: &[Row<'_>], column: usize, is_total: impl Fn(&Row<'_>) -> 
             continue;
         }
         // A new page may repeat the name of the current group.
-        let is_repeated = match name == current {
-            true => own.is_some() && is_below_name,
-            false => !known.insert(name),
+        let is_repeated = if name == current {
+            own.is_some() && is_below_name
+        } else {
+            !known.insert(name)
         };
         if name.is_none() || is_repeated {
             return false;
         }
         groups += usize::from(name != current);
-        (current, is_below_name) = (name, own.is_some());
-        (unnamed, all) = (unnamed + usize::from(own.is_none()), all + 1);
+        current = name;
+        is_below_name = own.is_some();
+        unnamed = unnamed + usize::from(own.is_none());
+        all = all + 1;
     }
     groups >= GROUPS_MIN && unnamed >= UNNAMED_MIN && 3 * unnamed >= all
 }
@@ -69,9 +79,10 @@ impl<'a> Names<'a> {
         let mut is_new = false;
         for (name, cell) in self.0.iter_mut().zip(&mut *cells) {
             is_new |= !cell.is_empty();
-            match is_new {
-                true => name.clone_from(cell),
-                false => cell.clone_from(name),
+            if is_new {
+                name.clone_from(cell)
+            } else {
+                cell.clone_from(name)
             }
         }
         self.0.is_empty() || cells.iter().skip(self.0.len()).any(|cell| !cell.is_empty())

@@ -25,9 +25,10 @@ pub fn push_rule(text: &mut String, columns: usize) {
 }
 
 fn escaped(cell: &str) -> Cow<'_, str> {
-    match cell.contains(['|', '\n', '\r']) {
-        true => Cow::Owned(cell.replace(['\n', '\r'], " ").replace('|', "\\|")),
-        false => Cow::Borrowed(cell),
+    if cell.contains(['|', '\n', '\r']) {
+        Cow::Owned(cell.replace(['\n', '\r'], " ").replace('|', "\\|"))
+    } else {
+        Cow::Borrowed(cell)
     }
 }
 
@@ -35,7 +36,9 @@ fn escaped(cell: &str) -> Cow<'_, str> {
 pub fn cells(row: &str) -> Vec<Cow<'_, str>> {
     let row = row.trim();
     let row = row.strip_prefix('|').unwrap_or(row);
-    let (mut cells, mut begin, mut is_escaped) = (Vec::new(), 0, false);
+    let mut cells = Vec::new();
+    let mut begin = 0;
+    let mut is_escaped = false;
     for (at, byte) in row.bytes().enumerate() {
         if byte == b'|' && !is_escaped {
             cells.push(unescaped(&row[begin..at]));
@@ -52,9 +55,10 @@ pub fn cells(row: &str) -> Vec<Cow<'_, str>> {
 
 fn unescaped(cell: &str) -> Cow<'_, str> {
     let cell = cell.trim();
-    match cell.contains("\\|") || cell.contains("&#124;") {
-        true => Cow::Owned(cell.replace("\\|", "|").replace("&#124;", "|")),
-        false => Cow::Borrowed(cell),
+    if cell.contains("\\|") || cell.contains("&#124;") {
+        Cow::Owned(cell.replace("\\|", "|").replace("&#124;", "|"))
+    } else {
+        Cow::Borrowed(cell)
     }
 }
 

@@ -46,16 +46,17 @@ fn month_of(text: &str) -> Option<i8> {
 /// A cell without the day of the week before its date.
 pub fn without_weekday(cell: &str) -> &str {
     let cell = cell.trim_start();
-    let Some((first, rest)) = cell
-        .split_once(' ')
-        .filter(|_| cell.starts_with(char::is_alphabetic))
-    else {
+    let Some((first, rest)) = cell.split_once(' ') else {
         return cell;
     };
+    if !cell.starts_with(char::is_alphabetic) {
+        return cell;
+    }
     let day = first.trim_end_matches([',', '.']).to_lowercase();
-    match is_in(WEEKDAYS, &day) {
-        true => rest.trim_start(),
-        false => cell,
+    if is_in(WEEKDAYS, &day) {
+        rest.trim_start()
+    } else {
+        cell
     }
 }
 

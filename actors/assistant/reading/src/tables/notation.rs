@@ -27,7 +27,8 @@ impl Notation {
     /// Detects the notation from the cells of all columns.
     pub fn of(columns: &[Vec<&str>]) -> Self {
         let cells = || columns.iter().flatten().copied();
-        let (mut points, mut commas) = (0_usize, 0_usize);
+        let mut points = 0_usize;
+        let mut commas = 0_usize;
         for figure in cells()
             .filter_map(Figure::of)
             .filter(|figure| !figure.may_be_name)
@@ -41,9 +42,10 @@ impl Notation {
                 .iter()
                 .any(|column| separates_thousands_by_points(column, &has_dates))
         };
-        let sign = match commas > points || (commas + points == 0 && are_thousands()) {
-            true => DecimalSign::Comma,
-            false => DecimalSign::Point,
+        let sign = if commas > points || (commas + points == 0 && are_thousands()) {
+            DecimalSign::Comma
+        } else {
+            DecimalSign::Point
         };
 
         let dates: Vec<Vec<Moment>> = columns.iter().map(|column| with_slashes(column)).collect();
@@ -71,7 +73,9 @@ impl Notation {
 /// Whether the points in a column separate thousands. "1.200" does not show that by itself, but beside "500" or the date 31.12.2025 it
 /// likely does.
 fn separates_thousands_by_points(column: &[&str], has_dates: &dyn Fn() -> bool) -> bool {
-    let (mut grouped, mut has_small, mut has_hundreds) = (0_usize, false, false);
+    let mut grouped = 0_usize;
+    let mut has_small = false;
+    let mut has_hundreds = false;
     for figure in column.iter().filter_map(|cell| Figure::of(cell)) {
         grouped += usize::from(figure.separator == Separator::Either(DecimalSign::Point));
         has_hundreds |= figure.is_in_hundreds();

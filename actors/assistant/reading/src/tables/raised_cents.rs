@@ -31,7 +31,8 @@ struct Raised<'t> {
 
 impl<'t> Raised<'t> {
     fn all_in(text: &'t str) -> Vec<Self> {
-        let (mut found, mut end) = (Vec::new(), 0);
+        let mut found = Vec::new();
+        let mut end = 0;
         while let Some(at) = text[end..].find(RAISED_DIGITS) {
             let begin = end + at;
             let length = text[begin..].find(|letter: char| !RAISED_DIGITS.contains(&letter));
@@ -99,14 +100,19 @@ pub fn has_marks(text: &str) -> bool {
 /// Whether a price has a decimal comma by its other signs: "2,⁹⁹" and "1.299⁰⁰".
 pub fn has_decimal_comma(price: &str) -> bool {
     Raised::all_in(price).iter().any(|raised| {
-        let whole = raised.whole().filter(|_| raised.two_digits().is_some());
+        let whole = if raised.two_digits().is_some() {
+            raised.whole()
+        } else {
+            None
+        };
         whole.is_some_and(|(_, number)| number.contains('.') || raised.before.ends_with(','))
     })
 }
 
 /// A text with raised cents as decimals.
 pub fn written_out<'t>(text: &'t str, context: &Context) -> Cow<'t, str> {
-    let (mut written, mut end) = (String::new(), 0);
+    let mut written = String::new();
+    let mut end = 0;
     for raised in Raised::all_in(text) {
         let Some(cents) = raised.cents(context) else {
             continue;

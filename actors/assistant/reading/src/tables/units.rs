@@ -134,8 +134,9 @@ pub fn currency_before(text: &str) -> Option<&'static str> {
 pub fn first_word(text: &str) -> String {
     let text = text.trim_start();
     let word: String = text.chars().take_while(|letter| letter.is_alphabetic()).collect();
-    match word.is_empty() {
-        true => text.chars().take(1).collect(),
-        false => word.to_lowercase(),
+    if word.is_empty() {
+        text.chars().take(1).collect()
+    } else {
+        word.to_lowercase()
     }
 }

@@ -154,9 +154,10 @@ impl Format {
     fn shown(&self, number: f64) -> String {
         let is_time = matches!(self.meaning, Meaning::Time | Meaning::Duration);
         let options = FormatOptions {
-            date_system: match self.is_1904 {
-                true => DateSystem::Date1904,
-                false => DateSystem::Date1900,
+            date_system: if self.is_1904 {
+                DateSystem::Date1904
+            } else {
+                DateSystem::Date1900
             },
             ..FormatOptions::default()
         };
@@ -188,10 +189,8 @@ impl Format {
 
 /// The signs of a format that stand for something: not those in quotes, behind a backslash, or in brackets. `[` stands for elapsed time.
 fn letters_of(code: &str) -> String {
-    let (mut letters, mut characters) = (
-        String::new(),
-        code.chars().map(|letter| letter.to_ascii_lowercase()),
-    );
+    let mut letters = String::new();
+    let mut characters = code.chars().map(|letter| letter.to_ascii_lowercase());
     while let Some(character) = characters.next() {
         match character {
             '"' => {
@@ -228,9 +227,10 @@ pub fn days_of(date: &str) -> Option<f64> {
 
 /// A number with the fifteen digits that spreadsheets keep: 39.02, not 39.020000000000003.
 fn kept(number: f64) -> f64 {
-    match number.fract() == 0.0 && number.abs() < PLAIN_MAX {
-        true => number + 0.0,
-        false => significant(number),
+    if number.fract() == 0.0 && number.abs() < PLAIN_MAX {
+        number + 0.0
+    } else {
+        significant(number)
     }
 }
 

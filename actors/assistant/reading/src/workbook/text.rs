@@ -24,9 +24,10 @@ impl Font {
 
     /// A cell with a value in this font. A struck value no longer counts.
     pub fn applied(self, cell: Cell) -> Cell {
-        match self.is_struck {
-            true => Text::from(cell.shown).cell(self),
-            false => cell,
+        if self.is_struck {
+            Text::from(cell.shown).cell(self)
+        } else {
+            cell
         }
     }
 }
@@ -62,10 +63,13 @@ impl Text {
             is_struck: of_cell.is_struck,
             ..Font::default()
         };
-        let (mut shown, mut begin, mut font) = (String::new(), 0, of_cell);
+        let mut shown = String::new();
+        let mut begin = 0;
+        let mut font = of_cell;
         for (end, next) in self.runs.iter().chain([&(self.letters.len(), None)]) {
             font.push(&mut shown, &self.letters[begin..*end]);
-            (begin, font) = (*end, next.unwrap_or(of_cell));
+            begin = *end;
+            font = next.unwrap_or(of_cell);
         }
         plain(shown)
     }

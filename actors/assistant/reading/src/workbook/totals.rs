@@ -53,7 +53,10 @@ impl Token {
 
 /// Whether a formula at this place sums up other cells of its column. Running totals, counters and series do not.
 pub fn sums_column(tokens: &[Token], at: Place) -> bool {
-    let (mut own, mut own_ranges, mut others, mut has_anchor) = (0, 0, 0, false);
+    let mut own = 0;
+    let mut own_ranges = 0;
+    let mut others = 0;
+    let mut has_anchor = false;
     for token in tokens {
         let Token::Cells {
             first,
@@ -168,7 +171,8 @@ pub struct PivotLine {
 /// The lines that are totals, from 0. So is the line of a group above its members.
 pub fn pivot_totals(lines: &[PivotLine]) -> impl Iterator<Item = usize> {
     (0..lines.len()).filter(|at| {
-        let (line, next) = (lines[*at], lines.get(at + 1));
+        let line = lines[*at];
+        let next = lines.get(at + 1);
         let is_member =
             |next: &PivotLine| !next.is_total && next.repeated >= line.depth && next.depth > line.depth;
         line.is_total || next.is_some_and(is_member)

@@ -21,7 +21,8 @@ type Styles = HashMap<String, (Format, Font)>;
 pub fn read(xml: &str, sink: &mut Sink<'_>) -> Result<(), ReadError> {
     let (styles, hidden) = survey(xml)?;
     begin(hidden.len(), sink)?;
-    let (mut hidden, mut table) = (hidden.into_iter(), None::<Table>);
+    let mut hidden = hidden.into_iter();
+    let mut table = None::<Table>;
     visit_xml(NAME, xml.as_bytes(), |node| match (node, &mut table) {
         (Node::Start("Worksheet", tag), _) => {
             let sheet = Sheet::new(
@@ -42,7 +43,10 @@ pub fn read(xml: &str, sink: &mut Sink<'_>) -> Result<(), ReadError> {
 
 /// The styles, and whether each sheet is hidden, which stands behind its rows.
 fn survey(xml: &str) -> Result<(Styles, Vec<bool>), ReadError> {
-    let (mut styles, mut hidden, mut id, mut is_state) = (Styles::new(), Vec::new(), String::new(), false);
+    let mut styles = Styles::new();
+    let mut hidden = Vec::new();
+    let mut id = String::new();
+    let mut is_state = false;
     let mut style = (Format::default(), Font::default());
     visit_xml(NAME, xml.as_bytes(), |node| {
         match node {
@@ -145,8 +149,10 @@ impl Table {
             (Node::Start("Row", tag), _) => {
                 let row = index(tag, self.next_row);
                 self.sheet.begin_row(row);
-                (self.next_row, self.next_column) = (row + 1 + further(tag, "Span"), 0);
-                (self.is_hidden, self.row_style) = (is_set(tag, "Hidden"), attribute(tag, "StyleID"));
+                self.next_row = row + 1 + further(tag, "Span");
+                self.next_column = 0;
+                self.is_hidden = is_set(tag, "Hidden");
+                self.row_style = attribute(tag, "StyleID");
             }
             (Node::End("Row"), _) => self.sheet.end_row(self.is_hidden, sink)?,
             (Node::Start("Cell", tag), _) => {
@@ -157,8 +163,9 @@ impl Table {
                     .merged
                     .extend(number(tag, "MergeDown").map(|rows| (place, place.row + rows)));
                 self.formula = attribute(tag, "Formula").unwrap_or_default();
-                (self.style, self.kind, self.text) =
-                    (attribute(tag, "StyleID"), String::new(), Text::default());
+                self.style = attribute(tag, "StyleID");
+                self.kind = String::new();
+                self.text = Text::default();
             }
             (Node::End("Cell"), _) => self.end_cell(styles),
             (Node::Start("Data", tag), _) => {
@@ -190,9 +197,12 @@ impl Table {
         let value = self.text.letters.trim();
         let typed = match self.kind.as_str() {
             "Number" => value.parse().ok().map(|number| format.cell(number, None)),
-            "DateTime" => days_of(value).map(|days| match format.is_of_time() {
-                true => format.cell(days, None),
-                false => Format::of_date(value).cell(days, None),
+            "DateTime" => days_of(value).map(|days| {
+                if format.is_of_time() {
+                    format.cell(days, None)
+                } else {
+                    Format::of_date(value).cell(days, None)
+                }
             }),
             "Boolean" => Some(truth(value == "1")),
             _ => None,

@@ -232,15 +232,18 @@ impl Measured {
     }
 
     fn judge(&mut self, line: &QueryLine, known: &CatalogNames<'_>, ranked: &[Ranked]) {
-        let (mut rank, mut answerable) = (None, true);
+        let mut rank = None;
+        let mut answerable = true;
         if !line.servers.is_empty() {
             let places = server_places(line, known, ranked);
-            (rank, answerable) = (places.first(), places.answerable);
+            rank = places.first();
+            answerable = places.answerable;
             self.server_places.push(places);
         }
         if line.tool.is_some() {
             let places = tool_places(line, known, ranked);
-            (rank, answerable) = (places.first(), places.answerable);
+            rank = places.first();
+            answerable = places.answerable;
             self.tool_places.push(places);
         }
         self.queries += 1;

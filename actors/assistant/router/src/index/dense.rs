@@ -154,7 +154,8 @@ mod tests {
 
     #[test]
     fn cosines_are_nearly_those_of_the_exact_vectors() {
-        let (a, b) = (wave(0.7), wave(0.703));
+        let a = wave(0.7);
+        let b = wave(0.703);
         let exact: f32 = a.iter().zip(&b).map(|(a, b)| a * b).sum();
         let index = DenseIndex::build([QuantizedVector::of(&a)].iter().map(Some));
         let found = |question: &[f32]| index.cosines(question)[0].unwrap();

@@ -157,7 +157,8 @@ impl LexicalIndex {
     /// How much of what a question asks for a document speaks of, from 0 to 1. Values (names, numbers, quoted text)
     /// count where the document has them and are not held against it where it has not.
     pub fn coverage(&self, question: &[QueryTerm], document: u32) -> f32 {
-        let (mut covered, mut asked) = (0.0, 0.0);
+        let mut covered = 0.0;
+        let mut asked = 0.0;
         for query_term in question {
             let coverage = self
                 .find(query_term.number, document)

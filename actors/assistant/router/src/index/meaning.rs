@@ -148,7 +148,8 @@ mod tests {
     #[test]
     fn the_vectors_have_length_one() {
         let question = QuestionTexts::of("list the tables in 'sales'");
-        let (x, y): (Vector, Vector) = ([1.0, 0.0].into(), [0.0, 1.0].into());
+        let x: Vector = [1.0, 0.0].into();
+        let y: Vector = [0.0, 1.0].into();
         assert_eq!(question.distinct().len(), 3);
         assert_eq!(question.vectors(&[Arc::clone(&x)]), None, "two are missing");
         let vectors = question.vectors(&[Arc::clone(&x), y, Arc::clone(&x)]);

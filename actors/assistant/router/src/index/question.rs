@@ -75,7 +75,8 @@ pub fn query_terms(question: &str, number_of: impl Fn(&str) -> Option<TermNumber
         terms: Vec::new(),
     };
     let literals = literal_spans(question);
-    let (mut words, mut phrase) = (0, 0);
+    let mut words = 0;
+    let mut phrase = 0;
     let mut word_before: Option<&str> = None;
     for (begin, run) in analysis::runs(question) {
         let is_literal = run.starts_with(|c: char| c.is_ascii_digit())

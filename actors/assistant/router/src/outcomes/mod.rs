@@ -86,7 +86,8 @@ impl Outcomes {
 
     /// All tools of which something is known, by name.
     pub fn list(&self) -> Vec<ToolOutcomes> {
-        let (view, now) = (self.view.load(), clock::now());
+        let view = self.view.load();
+        let now = clock::now();
         let tools = view
             .iter()
             .flat_map(|(server, tools)| tools.iter().map(move |(tool, tally)| (server, tool, tally)));
@@ -115,7 +116,8 @@ impl Outcomes {
         flow: impl Fn() -> broadcast::Receiver<FlowEvent> + Send + Sync + 'static,
     ) -> ChildSpec {
         let mailbox = Mailbox::new(system, path, MAILBOX_MESSAGES_MAX);
-        let (outcomes, flow) = (self.clone(), Arc::new(flow));
+        let outcomes = self.clone();
+        let flow = Arc::new(flow);
         ChildSpec::actor(mailbox, move || Counter {
             outcomes: outcomes.clone(),
             flow: Arc::clone(&flow) as Arc<dyn Fn() -> broadcast::Receiver<FlowEvent> + Send + Sync>,
@@ -166,7 +168,8 @@ impl Actor for Counter {
             nudge(changes, ctx.mailbox().clone(), || OutcomesMessage::Changed),
         );
         self.outcomes.read().await;
-        let (mailbox, mut flow) = (ctx.mailbox().clone(), (self.flow)());
+        let mailbox = ctx.mailbox().clone();
+        let mut flow = (self.flow)();
         ctx.spawn("follow conversations", async move {
             let mut follower = Follower::default();
             loop {
@@ -234,7 +237,8 @@ impl Counter {
     }
 
     fn write(&mut self, ctx: &Context<Self>) {
-        let (kept, mut waiting) = (self.outcomes.kept.clone(), std::mem::take(&mut self.waiting));
+        let kept = self.outcomes.kept.clone();
+        let mut waiting = std::mem::take(&mut self.waiting);
         ctx.spawn_to_self("write outcomes", async move {
             if let Err(error) = kept.add(&mut waiting, clock::now()).await {
                 tracing::info!(%error, tools = waiting.len(), "cannot store the outcomes of calls yet");

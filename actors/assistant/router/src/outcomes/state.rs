@@ -170,7 +170,8 @@ fn says_wrong(text: &str) -> bool {
 
 fn is_same_question(before: &str, now: &str) -> bool {
     let terms = |text: &str| -> HashSet<String> { analysis::index_terms(text).into_iter().collect() };
-    let (before, now) = (terms(before), terms(now));
+    let before = terms(before);
+    let now = terms(now);
     let all = before.union(&now).count();
     all > 0 && before.intersection(&now).count() as f32 >= SAME_WORDS_SHARE * all as f32
 }

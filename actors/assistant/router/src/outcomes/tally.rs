@@ -55,7 +55,8 @@ impl Tally {
 
     pub fn add(&mut self, other: Self) {
         let now = self.at.max(other.at);
-        let (own, other) = (self.decayed(now), other.decayed(now));
+        let own = self.decayed(now);
+        let other = other.decayed(now);
         *self = Self {
             at: now,
             succeeded: own.succeeded + other.succeeded,

@@ -89,7 +89,8 @@ impl KeptVectors {
             if batch.bytes() > RECORD_BATCH_BYTES_MAX / 2 {
                 self.write(std::mem::take(&mut batch)).await?;
             }
-            let (key, vector) = (key(hash), KeptVector::of(vector, &self.kind));
+            let key = key(hash);
+            let vector = KeptVector::of(vector, &self.kind);
             if self.tree.is_writable(&key)? {
                 self.tree.put_into(&mut batch, &key, &vector)?;
             }

@@ -60,7 +60,10 @@ pub(super) fn has_files(result: &Value) -> bool {
 /// texts and lists.
 pub fn wrapped(result: &Value) -> Option<&Value> {
     let members = result["structuredContent"].as_object()?;
-    let (name, inner) = members.iter().next().filter(|_| members.len() == 1)?;
+    let (name, inner) = members.iter().next()?;
+    if members.len() != 1 {
+        return None;
+    }
     let shows = |(block, value): (&Value, &Value)| match block["text"].as_str() {
         Some(text) => value.as_str() == Some(text) || parsed(text) == *value,
         None => block == value,

@@ -91,9 +91,10 @@ pub fn of_whole_result(result: &Value) -> String {
     } else {
         parts.join("\n\n")
     };
-    cut(match is_error(result) {
-        true => format!("The tool returned an error: {text}"),
-        false => text,
+    cut(if is_error(result) {
+        format!("The tool returned an error: {text}")
+    } else {
+        text
     })
 }
 
@@ -109,9 +110,10 @@ pub fn of_parts<'a>(parts: impl Iterator<Item = (Option<&'a str>, &'a str)>) -> 
         None => text.to_owned(),
     });
     let text = in_words.collect::<Vec<_>>().join("\n\n");
-    match text.is_empty() {
-        true => "The tools returned nothing.".to_owned(),
-        false => cut(text),
+    if text.is_empty() {
+        "The tools returned nothing.".to_owned()
+    } else {
+        cut(text)
     }
 }
 
@@ -171,9 +173,10 @@ fn of_text(text: &str) -> String {
 pub fn cut(text: String) -> String {
     // Control characters are invisible and take six bytes each in JSON: an image that is read as text would exceed a record.
     let is_unprintable = |c: char| c.is_ascii_control() && !matches!(c, '\n' | '\r' | '\t');
-    let text = match text.contains(is_unprintable) {
-        true => text.replace(is_unprintable, ""),
-        false => text,
+    let text = if text.contains(is_unprintable) {
+        text.replace(is_unprintable, "")
+    } else {
+        text
     };
     if text.len() <= ANSWER_BYTES_MAX {
         return text;

@@ -74,7 +74,7 @@ impl TableText {
                 tables.push((&text[names], &text[rows]));
             }
         }
-        tables.pop().filter(|_| tables.is_empty())
+        if tables.len() == 1 { tables.pop() } else { None }
     }
 
     /// The only table with its cells as the result writes them.
@@ -152,7 +152,10 @@ impl TableText {
             }
             _ => {
                 let mut lists = members.iter().filter(|(_, member)| member[0].is_object());
-                let (name, only) = lists.next().filter(|_| lists.next().is_none())?;
+                let (name, only) = lists.next()?;
+                if lists.next().is_some() {
+                    return None;
+                }
                 (Self::of_objects(only.as_array()?)?, vec![name.as_str()])
             }
         };
@@ -189,7 +192,8 @@ impl TableText {
     }
 
     fn of_records<'v>(names: &[&str], rows: impl Iterator<Item = Vec<&'v Value>>) -> Self {
-        let (mut markdown, mut has_booleans) = (String::new(), false);
+        let mut markdown = String::new();
+        let mut has_booleans = false;
         push_row(&mut markdown, names.iter().copied());
         push_rule(&mut markdown, names.len());
         let mut records = vec![names.iter().map(|name| (*name).to_owned()).collect()];
@@ -243,7 +247,13 @@ fn cell_of(value: &Value) -> String {
     disarm(&mut cell);
     let stored = match value {
         Value::Bool(truth) => Some(f64::from(u8::from(*truth))),
-        _ => value.as_f64().filter(|_| value.is_f64()),
+        _ => {
+            if value.is_f64() {
+                value.as_f64()
+            } else {
+                None
+            }
+        }
     };
     if let Some(stored) = stored {
         Remark::Value(&stored.to_string()).push_to(&mut cell);
@@ -266,7 +276,8 @@ pub fn for_spreadsheets(text: &str) -> Result<(Vec<u8>, usize), csv::Error> {
 
 /// As [`for_spreadsheets`], for these rows. Excel reads UTF-8 only after a byte order mark.
 fn csv_of(rows: &[Vec<String>], separator: u8) -> Result<(Vec<u8>, usize), csv::Error> {
-    let (mut file, mut formulas) = (BYTE_ORDER_MARK.as_bytes().to_vec(), 0);
+    let mut file = BYTE_ORDER_MARK.as_bytes().to_vec();
+    let mut formulas = 0;
     let mut writer = csv::WriterBuilder::new()
         .delimiter(separator)
         .flexible(true)
@@ -289,12 +300,13 @@ fn csv_of(rows: &[Vec<String>], separator: u8) -> Result<(Vec<u8>, usize), csv::
 /// A negative number is no formula.
 fn csv_cell(cell: &str) -> String {
     let is_part = |letter: char| letter.is_ascii_digit() || matches!(letter, '.' | ',' | 'e');
-    match cell
+    if cell
         .strip_prefix('-')
         .is_some_and(|rest| rest.chars().all(is_part))
     {
-        true => cell.to_owned(),
-        false => spreadsheet_text(cell),
+        cell.to_owned()
+    } else {
+        spreadsheet_text(cell)
     }
 }
 

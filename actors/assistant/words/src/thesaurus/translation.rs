@@ -40,7 +40,7 @@ pub fn translated<'q>(question: &'q str, vocabulary: &Vocabulary) -> Cow<'q, str
             .get(range.clone())
             .is_some_and(|phrase| has_words(vocabulary, phrase));
         let other = vocabulary.others_for(phrase).first().copied();
-        let other = other.filter(|_| !is_known);
+        let other = if !is_known { other } else { None };
         replaced.extend(other.map(|other| (range, other)));
         other.is_some()
     });
@@ -48,7 +48,8 @@ pub fn translated<'q>(question: &'q str, vocabulary: &Vocabulary) -> Cow<'q, str
         return Cow::Borrowed(question);
     }
     replaced.sort_by_key(|(range, _)| range.start);
-    let (mut text, mut end) = (String::with_capacity(question.len()), 0);
+    let mut text = String::with_capacity(question.len());
+    let mut end = 0;
     for (range, other) in replaced {
         text.push_str(question.get(end..range.start).unwrap_or_default());
         text.push_str(other);
@@ -131,9 +132,11 @@ fn take_phrases(question: &str, mut takes: impl FnMut(Range<usize>, PhraseId) ->
 fn fixed(question: &str, words: &Words<'_>) -> Vec<bool> {
     // In a question written in capitals only, capitals do not mark names.
     let has_names = question.contains(char::is_lowercase);
-    let (mut end, mut is_quoted) = (0, false);
+    let mut end = 0;
+    let mut is_quoted = false;
     let is_fixed = |at: usize| {
-        let (range, word) = (words.range(at, 1), words.written(at, 1));
+        let range = words.range(at, 1);
+        let word = words.written(at, 1);
         for sign in question.get(end..range.start).unwrap_or_default().chars() {
             match sign {
                 '"' | '“' => is_quoted = !is_quoted,

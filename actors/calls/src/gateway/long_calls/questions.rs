@@ -35,7 +35,10 @@ impl Gateway {
     pub(in crate::gateway) async fn take_answers(&self, id: LongCallId, request: &ClientRequest) {
         let params = request.params.as_deref();
         let responses = params.and_then(|params| edit::member(params, "inputResponses"));
-        let (Some(kept), Some(responses)) = (self.parts.upstreams.gate().kept(), responses) else {
+        let Some(kept) = self.parts.upstreams.gate().kept() else {
+            return;
+        };
+        let Some(responses) = responses else {
             return;
         };
         for question in self.open_questions(id, request).await {
@@ -65,8 +68,13 @@ impl Gateway {
         adapt: AdaptParams<'_>,
     ) -> Result<(LongCall, Option<Outcome>), UpstreamError> {
         let kept = self.parts.upstreams.gate().kept();
-        let (Some(kept), Some(session), Some(to_client)) = (kept, &request.session, &request.notifications)
-        else {
+        let Some(kept) = kept else {
+            return self.wait_for(id, request, time).await;
+        };
+        let Some(session) = &request.session else {
+            return self.wait_for(id, request, time).await;
+        };
+        let Some(to_client) = &request.notifications else {
             return self.wait_for(id, request, time).await;
         };
         let mut asked = Vec::new();

@@ -69,7 +69,8 @@ impl Gateway {
         client: &Client,
         params: Option<&RawValue>,
     ) {
-        let (tasks, cluster) = (&self.parts.tasks, &self.parts.sessions.shared.cluster);
+        let tasks = &self.parts.tasks;
+        let cluster = &self.parts.sessions.shared.cluster;
         let Some(id) = params.and_then(mapping::id_of) else {
             return;
         };
@@ -80,10 +81,8 @@ impl Gateway {
             server: server.to_string(),
             id: id.to_string(),
         };
-        let (own, deadline) = (
-            cluster.node_id(),
-            Deadline::within(cluster.with_stall(TOLD_WITHIN)),
-        );
+        let own = cluster.node_id();
+        let deadline = Deadline::within(cluster.with_stall(TOLD_WITHIN));
         let membership = cluster.membership();
         let nodes = membership.eligible().map(|member| member.id);
         let others: Vec<NodeId> = nodes.filter(|node| *node != own).collect();
@@ -116,7 +115,8 @@ mod tests {
 
     #[test]
     fn a_node_knows_the_owner_and_tool_of_its_tasks() {
-        let (table, server) = (TaskTable::default(), ServerName::new("jobs").unwrap());
+        let table = TaskTable::default();
+        let server = ServerName::new("jobs").unwrap();
         table.begun(&server, "t", "ann", Profile::NONE, Some("build"));
         let ask = |id: &str| {
             let inquiry = Inquiry {

@@ -124,7 +124,10 @@ fn with_exposed_ids(server: &ServerName, message: &RawMessage) -> Option<RawMess
         .contains("task")
         .then(|| Message::parse_str(message).ok())??;
     // Requests already have exposed IDs.
-    let params = message.params.filter(|_| message.kind == Kind::Notification)?;
+    if message.kind != Kind::Notification {
+        return None;
+    }
+    let params = message.params?;
     let is_about_task = message.method().starts_with(TASKS_NOTIFICATIONS);
     let with_id = is_about_task.then(|| with_exposed_id(server, params)).flatten();
     let with_mark = with_exposed_mark(server, with_id.as_deref().unwrap_or(params));
@@ -229,7 +232,7 @@ impl Gateway {
         }
         let has_more = own.len() > PAGE_TASKS;
         own.truncate(PAGE_TASKS);
-        let next = own.last().filter(|_| has_more);
+        let next = if has_more { own.last() } else { None };
         let next = next.map(|(server, id)| names::exposed_name(server.as_str(), id));
         let looking = own
             .into_iter()

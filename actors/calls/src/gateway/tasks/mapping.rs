@@ -100,7 +100,8 @@ pub(super) fn created_for_legacy(result: &RawValue) -> Option<Box<RawValue>> {
 
 /// A legacy task as a modern one, with these members besides.
 pub(super) fn modern(task: &RawValue, more: &[(&str, &RawValue)]) -> Option<Box<RawValue>> {
-    let (ttl, interval) = (edit::member(task, "ttl"), edit::member(task, "pollInterval"));
+    let ttl = edit::member(task, "ttl");
+    let interval = edit::member(task, "pollInterval");
     let mut set = vec![("ttlMs", Cow::Borrowed(ttl.map_or("null", RawValue::get)))];
     if let Some(interval) = interval {
         set.push(("pollIntervalMs", Cow::Borrowed(interval.get())));
@@ -120,7 +121,8 @@ pub(super) fn legacy(task: &RawValue) -> Option<Box<RawValue>> {
         "inputRequests",
         "cacheScope",
     ];
-    let (ttl, interval) = (edit::member(task, "ttlMs"), edit::member(task, "pollIntervalMs"));
+    let ttl = edit::member(task, "ttlMs");
+    let interval = edit::member(task, "pollIntervalMs");
     let mut set = vec![("ttl", Cow::Borrowed(ttl.map_or("null", RawValue::get)))];
     if let Some(interval) = interval {
         set.push(("pollInterval", Cow::Borrowed(interval.get())));
@@ -130,7 +132,8 @@ pub(super) fn legacy(task: &RawValue) -> Option<Box<RawValue>> {
 
 /// A legacy task with the response to `tasks/result`, as a modern task. A tool error is a result, too.
 pub(super) fn ended_for_modern(task: &RawValue, outcome: &RawReply) -> Option<Box<RawValue>> {
-    let (completed, failed) = (raw("\"completed\"")?, raw("\"failed\"")?);
+    let completed = raw("\"completed\"")?;
+    let failed = raw("\"failed\"")?;
     match outcome {
         RawReply::Result(result) => {
             let result = without_related(result);

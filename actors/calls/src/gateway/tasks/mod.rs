@@ -64,7 +64,8 @@ impl Gateway {
             method::TASKS_GET | method::TASKS_RESULT | method::TASKS_UPDATE | method::TASKS_CANCEL => {
                 let (_, task) = self.own_task(exchange, params)?;
                 let tool = task.and_then(|task| task.tool);
-                let (principal, server) = (&exchange.client.principal, exchange.server);
+                let principal = &exchange.client.principal;
+                let server = exchange.server;
                 let gate = self.parts.upstreams.gate();
                 if exchange.method == method::TASKS_CANCEL {
                     Ok(None)

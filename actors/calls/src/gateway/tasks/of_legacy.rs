@@ -133,7 +133,8 @@ impl Gateway {
             questions: Some(to),
             ..self.options_about_task(exchange)
         };
-        let (upstream, params) = (exchange.upstream.clone(), task_params(id));
+        let upstream = exchange.upstream.clone();
+        let params = task_params(id);
         let listening = Listening(task.clone());
         self.parts.sessions.finish(Box::pin(async move {
             let request = upstream.request(method::TASKS_RESULT, params, options);
@@ -264,7 +265,8 @@ impl Drop for Listening {
 /// A task that requires input, with the server's requests. Until the first request arrives, the status is `working`.
 fn wishing(seen: &RawValue, task: Option<&Task>) -> Option<Box<RawValue>> {
     let requests = task.map_or_else(|| "{}".to_owned(), |task| task.wishes.open.lock().to_requests());
-    let (working, requests) = (mapping::raw("\"working\"")?, mapping::raw(&requests)?);
+    let working = mapping::raw("\"working\"")?;
+    let requests = mapping::raw(&requests)?;
     if requests.get() == "{}" {
         return mapping::modern(seen, &[("status", &working)]);
     }

@@ -97,7 +97,8 @@ impl Gateway {
         mut call: LongCall,
         mut outcome: Option<Outcome>,
     ) -> Result<Answer, Refusal> {
-        let (era, requested) = (request.client.era, request.method.as_str());
+        let era = request.client.era;
+        let requested = request.method.as_str();
         if matches!(
             (era, requested),
             (Era::Modern, method::TASKS_RESULT) | (Era::Legacy, method::TASKS_UPDATE)
@@ -168,9 +169,14 @@ impl Gateway {
             (_, method::TASKS_GET, None) if !questions.is_empty() => {
                 asking_modern(&task, &input_requests(&questions))
             }
-            (_, method::TASKS_GET, answer) => {
-                for_modern(&task, answer.filter(|_| call.state != LongCallState::Cancelled))
-            }
+            (_, method::TASKS_GET, answer) => for_modern(
+                &task,
+                if call.state != LongCallState::Cancelled {
+                    answer
+                } else {
+                    None
+                },
+            ),
             _ => mapping::raw("{}"),
         };
         let result = result.ok_or_else(garbled)?;
@@ -182,9 +188,12 @@ impl Gateway {
 
     /// Asks the server about the task that it has made of a long call. The client knows only the call's ID.
     async fn follow(&self, request: &ClientRequest, call: &LongCall, own: &str) -> Result<Answer, Refusal> {
-        let (server, client, id) = (&call.server, &request.client, call.id.to_string());
+        let server = &call.server;
+        let client = &request.client;
+        let id = call.id.to_string();
         if self.parts.tasks.get(server, own).is_none() {
-            let (owner, profile) = (client.principal.identity(), Profile::of(&client.capabilities));
+            let owner = client.principal.identity();
+            let profile = Profile::of(&client.capabilities);
             self.parts
                 .tasks
                 .begun(server, own, &owner, profile, Some(call.tool.as_str()));

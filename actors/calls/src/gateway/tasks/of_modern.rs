@@ -127,7 +127,9 @@ impl Gateway {
             }
             let requests = edit::member(&task, "inputRequests").map(input::requests_of);
             let requests = not_asked_yet(requests.unwrap_or_default(), &mut asked);
-            if let Some(to_client) = exchange.notifications.filter(|_| !requests.is_empty()) {
+            if let Some(to_client) = exchange.notifications
+                && !requests.is_empty()
+            {
                 let exposed = match exchange.endpoint {
                     Endpoint::Server(_) => id.to_owned(),
                     _ => names::exposed_name(exchange.server.as_str(), id),

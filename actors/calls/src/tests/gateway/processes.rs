@@ -62,7 +62,8 @@ async fn a_short_name_starts_no_server_that_is_hidden_from_the_caller() {
         started.to_str().unwrap(),
     ];
     let bed = Bed::with(&[("a.b", "sh", &args)]).await;
-    let (callers, servers) = (vec![RuleCaller::Everyone], vec!["a.b".to_owned()]);
+    let callers = vec![RuleCaller::Everyone];
+    let servers = vec!["a.b".to_owned()];
     let rule = AccessRule {
         opens_virtual_servers: Vec::new(),
         id: RuleId::from_ulid(Ulid::generate()),

@@ -33,7 +33,8 @@ impl LeaseActor {
 
     /// Begins the turn as leader once everything is applied that was committed before it.
     pub(super) fn catch_up(&self, term: Term, elected_at: Instant, ctx: &Context<Self>) {
-        let (log, own) = (self.parts.log.clone(), self.own.clone());
+        let log = self.parts.log.clone();
+        let own = self.own.clone();
         ctx.spawn("catch up", async move {
             while log.leader().borrow().is_some_and(|(_, current)| current == term) {
                 if log.linearize(Deadline::within(CONFIRM_WITHIN)).await.is_ok() {
@@ -71,7 +72,8 @@ impl LeaseActor {
     /// Without an answer, the turn only waits longer for the leases of its predecessors.
     fn ask_voters(&self, term: Term, ctx: &Context<Self>) {
         let cluster = ClusterHandle::from(Arc::clone(&self.parts.shared));
-        let (log, own) = (self.parts.log.clone(), self.own.clone());
+        let log = self.parts.log.clone();
+        let own = self.own.clone();
         ctx.spawn("ask the voters", async move {
             if let Some(last_round_at) = witness::ask_voters(cluster, log, term).await {
                 own.tell(LeaseMessage::Witnessed { term, last_round_at });
@@ -91,12 +93,14 @@ impl LeaseActor {
 
     fn start_round(&self, is_urgent: bool, ctx: &Context<Self>) {
         let Some((term, _)) = self.grantor else { return };
-        let (log, own) = (self.parts.log.clone(), self.own.clone());
+        let log = self.parts.log.clone();
+        let own = self.own.clone();
         ctx.spawn("confirm leadership", async move {
             let deadline = Deadline::within(CONFIRM_WITHIN);
-            let confirmed = match is_urgent {
-                true => log.confirm_leadership_now(deadline).await,
-                false => log.confirm_leadership(deadline).await,
+            let confirmed = if is_urgent {
+                log.confirm_leadership_now(deadline).await
+            } else {
+                log.confirm_leadership(deadline).await
             };
             let confirmed = confirmed.ok().filter(|confirmed| confirmed.term == term);
             let confirmed = confirmed.map(|confirmed| confirmed.sent_at);

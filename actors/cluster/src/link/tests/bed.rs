@@ -90,7 +90,8 @@ impl LinkService for Obedient {
                 }
                 "parts" => {
                     number();
-                    let (count, bytes) = (number(), number());
+                    let count = number();
+                    let bytes = number();
                     for part in 0..count {
                         let part = Bytes::from(vec![part as u8; bytes]);
                         if context.parts.send(part).await.is_err() {
@@ -142,7 +143,8 @@ impl Bed {
 
     /// Two nodes with a link: the first one dials.
     pub async fn pair(&self) -> (Node, Node) {
-        let (one, two) = (self.node(1).await, self.node(2).await);
+        let one = self.node(1).await;
+        let two = self.node(2).await;
         one.knows(&[(2, &two.address)]);
         two.knows(&[(1, &one.address)]);
         one.is_linked_to(2).await;
@@ -172,7 +174,8 @@ impl Node {
         let system = System::new(SystemConfig::default());
         let port = NodePort::bind(listen.parse().unwrap()).await.unwrap();
         let address = port.address().to_string();
-        let (id, path) = (identity.node(), ActorPath::new("node/cluster/links"));
+        let id = identity.node();
+        let path = ActorPath::new("node/cluster/links");
         let made = links(&system, path, identity, Generation(generation), port, settings);
         let (sender, told) = mpsc::channel(100_000);
         let seen = Arc::new(Seen::default());

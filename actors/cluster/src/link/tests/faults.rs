@@ -48,7 +48,8 @@ async fn a_request_to_a_stopped_node_fails_at_once_and_the_link_is_restored() {
 #[tokio::test]
 async fn a_list_of_peers_is_used_although_the_mailbox_was_full() {
     let bed = Bed::new();
-    let (one, two) = (bed.node(1).await, bed.node(2).await);
+    let one = bed.node(1).await;
+    let two = bed.node(2).await;
     one.while_overloaded(|one| one.knows(&[(2, &two.address)]));
     one.is_linked_to(2).await;
     one.stop().await;
@@ -58,7 +59,8 @@ async fn a_list_of_peers_is_used_although_the_mailbox_was_full() {
 #[tokio::test]
 async fn the_link_to_a_silent_peer_closes_and_is_restored_when_it_responds() {
     let bed = Bed::new();
-    let (one, two) = (bed.node(1).await, bed.node(2).await);
+    let one = bed.node(1).await;
+    let two = bed.node(2).await;
     let wire = Wire::to(&two.address).await;
     one.knows(&[(2, &wire.address)]);
     one.is_linked_to(2).await;
@@ -118,7 +120,8 @@ async fn a_restarted_node_replaces_its_former_link_that_still_seems_open() {
 #[tokio::test]
 async fn a_node_whose_address_is_unknown_to_others_connects_to_them() {
     let bed = Bed::new();
-    let (one, two) = (bed.node(1).await, bed.node(2).await);
+    let one = bed.node(1).await;
+    let two = bed.node(2).await;
     one.knows(&[(2, "127.0.0.1:1")]);
     two.knows(&[(1, &one.address)]);
     one.is_linked_to(2).await;
@@ -148,7 +151,8 @@ async fn versions_of_the_wire_that_do_not_meet_are_refused_clearly() {
         wire_versions: (2, 3),
         ..unhurried()
     };
-    let (one, two) = (bed.node(1).await, bed.start(2, 1, "127.0.0.1:0", later).await);
+    let one = bed.node(1).await;
+    let two = bed.start(2, 1, "127.0.0.1:0", later).await;
     one.knows(&[(2, &two.address)]);
     one.complains(2, "T8012").await;
     assert!(!one.links.is_up(id(2)) && !two.links.is_up(id(1)));
@@ -261,7 +265,8 @@ async fn adjacent_versions_of_the_wire_run_together() {
         wire_versions: (1, 2),
         ..unhurried()
     };
-    let (one, two) = (bed.node(1).await, bed.start(2, 1, "127.0.0.1:0", later).await);
+    let one = bed.node(1).await;
+    let two = bed.start(2, 1, "127.0.0.1:0", later).await;
     one.knows(&[(2, &two.address)]);
     one.is_linked_to(2).await;
     assert_eq!(one.links.status()[0].wire_version, 1);

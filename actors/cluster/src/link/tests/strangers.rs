@@ -21,7 +21,8 @@ async fn gets_nothing(mut stream: impl AsyncReadExt + Unpin) -> bool {
 #[tokio::test]
 async fn silent_connections_delay_no_other_connection() {
     let bed = Bed::new();
-    let (one, two) = (bed.node(1).await, bed.node(2).await);
+    let one = bed.node(1).await;
+    let two = bed.node(2).await;
     let mut silent = Vec::new();
     for _ in 0..400 {
         silent.push(TcpStream::connect(&two.address).await.unwrap());
@@ -52,8 +53,10 @@ async fn malformed_data_closes_the_connection() {
 
 #[tokio::test]
 async fn a_member_of_another_cluster_is_refused() {
-    let (bed, other) = (Bed::new(), Bed::new());
-    let (two, stranger) = (bed.node(2).await, other.node(1).await);
+    let bed = Bed::new();
+    let other = Bed::new();
+    let two = bed.node(2).await;
+    let stranger = other.node(1).await;
     stranger.knows(&[(2, &two.address)]);
     stranger.complains(2, "certificate").await;
     assert!(!stranger.links.is_up(id(2)) && !two.links.is_up(id(1)));

@@ -263,7 +263,8 @@ impl EnrolDesk for Desk {
         _: KeyFingerprint,
         _: Applicant,
     ) -> BoxFuture<'static, Result<EnrolGrant, Refusal>> {
-        let (is_known, steps) = (token == self.token, Arc::clone(&self.steps));
+        let is_known = token == self.token;
+        let steps = Arc::clone(&self.steps);
         Box::pin(async move {
             steps.wait().await;
             steps.wait().await;
@@ -296,7 +297,8 @@ fn newcomer() -> Applicant {
 #[tokio::test]
 async fn a_newcomer_tries_the_next_member_despite_other_connections() {
     let bed = Bed::new();
-    let (starting, member) = (bed.node(1).await, bed.node(3).await);
+    let starting = bed.node(1).await;
+    let member = bed.node(3).await;
     let (join, token) = bed
         .identity(3)
         .invite(

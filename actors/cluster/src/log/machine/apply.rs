@@ -162,7 +162,8 @@ fn changed_bytes(batch: &RecordBatch) -> usize {
 
 /// Divides entries, in order, into batches of at most [`BATCH_BYTES_MAX`]. A larger entry has a batch of its own.
 fn batches<T>(entries: Vec<T>, bytes_of: impl Fn(&T) -> usize) -> Vec<Vec<T>> {
-    let (mut batches, mut batch_bytes) = (Vec::<Vec<T>>::new(), 0);
+    let mut batches = Vec::<Vec<T>>::new();
+    let mut batch_bytes = 0;
     for entry in entries {
         let bytes = bytes_of(&entry);
         match batches.last_mut() {

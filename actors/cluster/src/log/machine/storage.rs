@@ -29,7 +29,8 @@ impl RaftStateMachine<Types> for Machine {
         I::IntoIter: OptionalSend,
     {
         let entries: Vec<RaftEntry> = entries.into_iter().collect();
-        let (inner, user) = (Arc::clone(&self.inner), self.user);
+        let inner = Arc::clone(&self.inner);
+        let user = self.user;
         let applied = blocking(move || {
             let mut inner = inner.lock();
             if inner.user != user {

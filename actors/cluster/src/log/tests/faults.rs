@@ -117,8 +117,11 @@ async fn nothing_acknowledged_is_lost_and_nothing_happens_twice() {
         let mut writers = JoinSet::new();
         for (number, node) in &world.nodes {
             for writer in 0..2 {
-                let (log, values, over) = (node.log.clone(), node.values(), Arc::clone(&over));
-                let (acknowledged, refused) = (Arc::clone(&acknowledged), Arc::clone(&refused));
+                let log = node.log.clone();
+                let values = node.values();
+                let over = Arc::clone(&over);
+                let acknowledged = Arc::clone(&acknowledged);
+                let refused = Arc::clone(&refused);
                 let unknown = Arc::clone(&unknown);
                 let number = *number;
                 writers.spawn(async move {

@@ -83,7 +83,8 @@ impl RaftTransport for MemoryTransport {
         request: Bytes,
         deadline: Deadline,
     ) -> BoxFuture<'static, Result<Bytes, TransportError>> {
-        let (own, network) = (self.own, Arc::clone(&self.network));
+        let own = self.own;
+        let network = Arc::clone(&self.network);
         Box::pin(async move {
             let (delivery, receiver) = {
                 let mut network = network.lock();

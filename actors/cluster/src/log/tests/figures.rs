@@ -43,7 +43,8 @@ async fn measure(what: &str, writers: usize, put: Put) {
 fn through_the_log(log: LogHandle, store: Store) -> Put {
     let value = "n".repeat(300);
     std::sync::Arc::new(move |key| {
-        let (log, value) = (log.clone(), value.clone());
+        let log = log.clone();
+        let value = value.clone();
         let tree = store.replicated::<String>("values", 1, LifeCycle::TEST);
         Box::pin(async move {
             let mut batch = RecordBatch::default();
@@ -57,7 +58,8 @@ fn through_the_log(log: LogHandle, store: Store) -> Put {
 fn plainly(tree: TypedTree<String>) -> Put {
     let value = "n".repeat(300);
     std::sync::Arc::new(move |key| {
-        let (tree, value) = (tree.clone(), value.clone());
+        let tree = tree.clone();
+        let value = value.clone();
         Box::pin(async move { tree.put(&key, &value).await.unwrap() })
     })
 }

@@ -63,7 +63,8 @@ async fn a_voter_needed_for_a_majority_keeps_its_vote() {
     let mut world = World::of(3, unhurried()).await;
     let leader = world.leader().await;
     let mut others = (1..=3).filter(|number| *number != leader);
-    let (unwanted, lost) = (others.next().unwrap(), others.next().unwrap());
+    let unwanted = others.next().unwrap();
+    let lost = others.next().unwrap();
     world.stop(lost).await;
     let log = world.nodes[&leader].log.clone();
     let set_state = |number, from, state| MemberCommand::SetState {
@@ -188,10 +189,13 @@ async fn an_idle_cluster_sends_few_messages() {
         let network = world.network.lock();
         (network.messages, network.bytes)
     };
-    let (began, before) = (std::time::Instant::now(), sent());
+    let began = std::time::Instant::now();
+    let before = sent();
     tokio::time::sleep(Duration::from_secs(SECONDS)).await;
-    let (after, seconds) = (sent(), began.elapsed().as_secs());
-    let (messages, bytes) = ((after.0 - before.0) / seconds, (after.1 - before.1) / seconds);
+    let after = sent();
+    let seconds = began.elapsed().as_secs();
+    let messages = (after.0 - before.0) / seconds;
+    let bytes = (after.1 - before.1) / seconds;
     assert!(
         messages < 100 && bytes < 4_000,
         "{messages} messages/s, {bytes} B/s"

@@ -150,7 +150,8 @@ async fn a_snapshot_is_installed_to_the_end_when_its_sender_is_gone() {
     })
     .await;
     node.check().unwrap();
-    let (installed, all) = (world.nodes[&2].all(), world.nodes[&1].all());
+    let installed = world.nodes[&2].all();
+    let all = world.nodes[&1].all();
     assert!(installed.len() >= 90, "{} records", installed.len());
     assert!(installed.iter().all(|(key, value)| all[key] == *value));
     assert!(!folder.join("installing").exists());

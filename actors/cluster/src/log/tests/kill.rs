@@ -35,7 +35,8 @@ fn killed() {
         return;
     };
     let number = |name: &str| std::env::var(name).unwrap().parse::<u128>().unwrap();
-    let (members, round) = (number(MEMBERS_VARIABLE), number(ROUND_VARIABLE));
+    let members = number(MEMBERS_VARIABLE);
+    let round = number(ROUND_VARIABLE);
     let runtime = tokio::runtime::Builder::new_multi_thread()
         .worker_threads(2)
         .enable_all()

@@ -53,7 +53,8 @@ async fn nodes_agree_after_all_disks_come_back_from_different_moments() {
     let trials: u32 = trials.and_then(|trials| trials.parse().ok()).unwrap_or(3);
     let mut random = fastrand::Rng::with_seed(20_261_222);
     let mut world = World::of(3, LogSettings::default()).await;
-    let (mut longest, mut replaced) = (Duration::ZERO, 0);
+    let mut longest = Duration::ZERO;
+    let mut replaced = 0;
     for trial in 0..trials {
         let mut order = [1, 2, 3];
         random.shuffle(&mut order);

@@ -15,10 +15,8 @@ use super::super::snapshot::Snapshots;
 fn a_snapshot_is_compressed_and_a_plain_one_is_read_too() {
     let folder = tempfile::tempdir().unwrap();
     let store = Store::open(folder.path()).unwrap();
-    let (tree, state) = (
-        store.replicated::<String>("notes", 1, LifeCycle::TEST),
-        store.replicated_state(),
-    );
+    let tree = store.replicated::<String>("notes", 1, LifeCycle::TEST);
+    let state = store.replicated_state();
     let mut batch = RecordBatch::default();
     for number in 0..100 {
         let note = format!("note {number}, ").repeat(50);
@@ -52,10 +50,8 @@ fn a_snapshot_is_compressed_and_a_plain_one_is_read_too() {
 
     let mut changed = compressed.clone();
     changed[compressed.len() / 2] ^= 1;
-    let (cut, extended) = (
-        &compressed[..compressed.len() - 1],
-        [&compressed[..], b"\0"].concat(),
-    );
+    let cut = &compressed[..compressed.len() - 1];
+    let extended = [&compressed[..], b"\0"].concat();
     for damaged in [&changed[..], cut, &extended[..]] {
         std::fs::write(&path, damaged).unwrap();
         assert!(open().current().is_none());

@@ -112,7 +112,8 @@ async fn a_restarted_voter_grants_no_vote_at_first() {
     let mut world = World::of(3, patient()).await;
     let leader = world.leader().await;
     let others = others_than(&world, leader);
-    let (voter, candidate) = (others[0], others[1]);
+    let voter = others[0];
+    let candidate = others[1];
     let mut entries = world.nodes[&leader].log.core.entries.clone();
     let last = entries.get_log_state().await.unwrap().last_log_id;
     let term = world.nodes[&leader].log.status().term;
@@ -144,7 +145,8 @@ async fn a_deposed_leader_grants_no_vote_at_first() {
     let world = World::of(3, patient()).await;
     let leader = world.leader().await;
     let others = others_than(&world, leader);
-    let (deposer, follower) = (others[0], others[1]);
+    let deposer = others[0];
+    let follower = others[1];
     let mut entries = world.nodes[&leader].log.core.entries.clone();
     let last = entries.get_log_state().await.unwrap().last_log_id;
     let term = world.nodes[&leader].log.status().term;

@@ -114,7 +114,8 @@ impl EntityHost for Host {
     }
 
     fn settle(&self, _epoch: Epoch, owned: Owned) -> BoxFuture<'static, ()> {
-        let (account, node) = (self.account.clone(), self.node);
+        let account = self.account.clone();
+        let node = self.node;
         Box::pin(async move {
             // Stopping takes its time.
             tokio::time::sleep(Duration::from_millis(5)).await;
@@ -153,7 +154,8 @@ impl EnrolDesk for StoppedNode {
         _: KeyFingerprint,
         _: Applicant,
     ) -> BoxFuture<'static, Result<EnrolGrant, Refusal>> {
-        let (code, detail) = (Code::ShuttingDown, "gone".to_owned());
+        let code = Code::ShuttingDown;
+        let detail = "gone".to_owned();
         Box::pin(async move { Err(Refusal { code, detail }) })
     }
 

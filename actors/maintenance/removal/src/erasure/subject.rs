@@ -111,9 +111,9 @@ fn choose(
     let mut described = Vec::new();
     for id in &found {
         let last = sightings.iter().rfind(|seen| seen.user == *id);
-        described.push(match last.filter(|_| !is_in_use(present, *id)) {
-            Some(last) => format!("{id} (removed; last named on {})", last.at),
-            None => format!("{id} (the present user)"),
+        described.push(match last {
+            Some(last) if !is_in_use(present, *id) => format!("{id} (removed; last named on {})", last.at),
+            _ => format!("{id} (the present user)"),
         });
     }
     match found.first() {

@@ -80,7 +80,8 @@ impl Judge<'_> {
         let is_half = |calls: &[Calls]| has_share(calls, REFUSED_PERCENT_MIN);
 
         let seen = self.seen(client, before, 0, |_| true);
-        let (minutes, run) = (seen.last_minutes(self.now_us), seen.run());
+        let minutes = seen.last_minutes(self.now_us);
+        let run = seen.run();
         let lasts = matches!(run, [first, .., last] if last.at_us - first.at_us > MINUTE_US);
         // The trail must agree, because a crowded step loses the names of successes first.
         let requests = if are_many(run) && lasts {

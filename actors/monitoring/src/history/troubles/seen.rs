@@ -24,7 +24,8 @@ impl Judge<'_> {
         since_us: i64,
         counts: impl Fn(&Calls) -> bool,
     ) -> Seen {
-        let (mut trail, mut steps) = (self.trails.of(subject), Vec::new());
+        let mut trail = self.trails.of(subject);
+        let mut steps = Vec::new();
         trail.retain(|call| self.now_us - call.at_us < KEPT_US);
         trail.extend_from_slice(before.evidence());
         trail.retain(|call| call.at_us > before.ended_us.max(since_us));

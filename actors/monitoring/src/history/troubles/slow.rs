@@ -71,10 +71,8 @@ impl Judge<'_> {
             None => SLOW_MS_DEFAULT,
         };
         let is_slow = |call: &Calls| call.duration_ms >= slow_ms;
-        let (calls, is_last_slow) = (
-            those(&seen.trail, is_slow),
-            seen.trail.last().is_some_and(is_slow),
-        );
+        let calls = those(&seen.trail, is_slow);
+        let is_last_slow = seen.trail.last().is_some_and(is_slow);
         let first_us = calls.first().map_or(self.now_us, |call| call.at_us);
         let goes_on = is_last_slow || (before.flaps() && !calls.is_empty());
         let begins = is_last_slow && total(&minutes) >= SLOW_CALLS_MIN && median_ms(&minutes) >= slow_ms;
@@ -127,8 +125,10 @@ impl UsualDurations {
 
     fn of(&self, server: &str, tool: &str) -> Option<f64> {
         let durations = self.tools.get(&(server.to_owned(), tool.to_owned()))?;
-        durations
-            .percentile_ms(50)
-            .filter(|_| durations.calls() >= USUAL_CALLS_MIN)
+        if durations.calls() >= USUAL_CALLS_MIN {
+            durations.percentile_ms(50)
+        } else {
+            None
+        }
     }
 }

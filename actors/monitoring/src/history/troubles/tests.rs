@@ -80,10 +80,8 @@ impl Cluster {
     fn call(&mut self, series: &Series, duration_ms: u64) {
         self.now_us += 1_000;
         self.calls_made += 1;
-        let (now_s, ends) = (
-            self.now_us / SECOND_US,
-            VecDeque::from([(self.now_us, duration_ms)]),
-        );
+        let now_s = self.now_us / SECOND_US;
+        let ends = VecDeque::from([(self.now_us, duration_ms)]);
         for row in self.own[self.calls_made % 3].add([(series, &ends)].into_iter(), now_s) {
             self.trails.add_trail(&row);
         }
@@ -142,7 +140,8 @@ impl Cluster {
     }
 
     fn found(&mut self) -> Vec<Found> {
-        let (period, mut steps) = (Judge::period(self.now_us / SECOND_US), CallsBySubject::default());
+        let period = Judge::period(self.now_us / SECOND_US);
+        let mut steps = CallsBySubject::default();
         self.steps.retain(|(at_s, _), _| *at_s >= period.since_s);
         for ((at_s, series), durations) in &self.steps {
             steps.add_step(&step(*at_s, series, durations));
@@ -156,7 +155,8 @@ impl Cluster {
             usual: &self.usual,
             expected_ms: &|_, _| self.expected_ms,
         };
-        let (troubles, before) = (judge.troubles(), self.stored.clone());
+        let troubles = judge.troubles();
+        let before = self.stored.clone();
         if self.can_write {
             for (subject, trouble) in changes(&before, &troubles, self.now_us) {
                 self.writes += 1;
@@ -484,8 +484,10 @@ fn one_success_ends_a_run_for_good() {
 #[test]
 fn a_tool_that_fails_now_and_then_does_not_flap() {
     for percent in [50, 85] {
-        let (mut cluster, mut random) = (Cluster::new(), fastrand::Rng::with_seed(64));
-        let (mut shown, mut events) = (0, 0);
+        let mut cluster = Cluster::new();
+        let mut random = fastrand::Rng::with_seed(64);
+        let mut shown = 0;
+        let mut events = 0;
         for _ in 0..500 {
             let call = if random.u8(..100) < percent { "x" } else { "." };
             let count = cluster.wait(3).calls("order", call).count();
@@ -533,7 +535,9 @@ fn a_warning_goes_with_its_server_or_tool() {
         assert_eq!(cluster.calls("order", &"x".repeat(30)).count(), 1);
         cluster
     };
-    let (mut disabled, mut unlisted, mut replaced) = (failing(), failing(), failing());
+    let mut disabled = failing();
+    let mut unlisted = failing();
+    let mut replaced = failing();
     disabled.offers.clear();
     unlisted
         .offers
@@ -587,7 +591,8 @@ fn refused_callers_are_grouped_by_cause_until_a_quiet_day() {
 
 #[test]
 fn a_served_request_ends_a_lockout() {
-    let (mut cluster, code) = (Cluster::new(), Code::AccessDenied);
+    let mut cluster = Cluster::new();
+    let code = Code::AccessDenied;
     assert_eq!(cluster.requests("den", 0, 7, code).count(), 1);
     assert_eq!(cluster.wait(1).requests("den", 1, 0, code).count(), 0);
     assert_eq!(cluster.requests("eve", 0, 6, code).warnings()[0].clients, ["eve"]);
@@ -657,7 +662,8 @@ fn failures_everywhere_are_not_normal() {
 
 #[test]
 fn a_healthy_busy_cluster_has_no_warning_and_writes_nothing() {
-    let (mut cluster, mut random) = (Cluster::new(), fastrand::Rng::with_seed(64));
+    let mut cluster = Cluster::new();
+    let mut random = fastrand::Rng::with_seed(64);
     for second in 1..=900 {
         for _ in 0..40 {
             // A few tools get most calls, and many get a few.

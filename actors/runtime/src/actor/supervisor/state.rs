@@ -276,7 +276,8 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn restart_intensity_counts_only_recent_restarts() {
         let mut state = state(Strategy::OneForOne);
-        let (a, now) = (ActorPath::new("a"), Instant::now());
+        let a = ActorPath::new("a");
+        let now = Instant::now();
         for _ in 0..10 {
             restarted(state.child_ended(&a, &panicked(), now, 0.5));
         }
@@ -307,7 +308,8 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn transient_children_come_back_only_after_misfortune() {
         let mut state = State::new(Strategy::OneForOne, Intensity::default(), RESTART_BACKOFF);
-        let (a, b) = (ActorPath::new("a"), ActorPath::new("b"));
+        let a = ActorPath::new("a");
+        let b = ActorPath::new("b");
         state.add(a.clone(), Restart::Transient);
         state.add(b.clone(), Restart::Temporary);
         assert_eq!(

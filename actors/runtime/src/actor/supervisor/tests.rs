@@ -93,7 +93,8 @@ fn counter(
     gate: &Arc<Semaphore>,
 ) -> (Mailbox<Count>, ChildSpec) {
     let mailbox = Mailbox::new(system, ActorPath::new("node").child(name), messages_max);
-    let (total, gate) = (Arc::new(AtomicU32::new(0)), Arc::clone(gate));
+    let total = Arc::new(AtomicU32::new(0));
+    let gate = Arc::clone(gate);
     let spec = ChildSpec::actor(mailbox.clone(), move || Counter {
         total: Arc::clone(&total),
         count: 0,
@@ -447,7 +448,8 @@ async fn a_trace_shows_causes() {
     let (a, a_spec) = counter(&system, "a", 10, &gate);
     let (b, b_spec) = counter(&system, "b", 10, &gate);
     let _root = start(&system, vec![a_spec, b_spec]).await.unwrap();
-    let (edge, id) = (ActorPath::new("node/edge"), CorrelationId(42));
+    let edge = ActorPath::new("node/edge");
+    let id = CorrelationId(42);
     let work = async {
         a.tell(Count::Forward(b.clone())).unwrap();
         a.ask(Count::Read, soon()).await.unwrap();

@@ -61,8 +61,10 @@ pub(super) fn restrict(
 }
 
 fn apply(paths: &Paths, support: SandboxSupport, proxy_port: Option<u16>) -> Result<(), RulesetError> {
-    let (version, abi) = (support.landlock_abi, ABI::from(i32::from(support.landlock_abi)));
-    let (all, read) = (AccessFs::from_all(abi), AccessFs::from_read(abi));
+    let version = support.landlock_abi;
+    let abi = ABI::from(i32::from(support.landlock_abi));
+    let all = AccessFs::from_all(abi);
+    let read = AccessFs::from_read(abi);
     let mut ruleset = strict().handle_access(all)?;
     if version >= SIGNAL_ABI {
         ruleset = ruleset.scope(Scope::from_all(abi))?;

@@ -68,9 +68,10 @@ fn follow_plan(node: &UnixStream) -> Result<ExitCode, String> {
 
 /// Restricts this process, and answers the node. Returns the program to run.
 fn restrict(plan: Plan, node: &UnixStream) -> Result<Option<Command>, String> {
-    let sockets = match plan.support.has_namespaces {
-        true => namespaces::enter(&plan)?,
-        false => Vec::new(),
+    let sockets = if plan.support.has_namespaces {
+        namespaces::enter(&plan)?
+    } else {
+        Vec::new()
     };
     std::env::set_current_dir(&plan.cwd).doing("enter the working directory")?;
     access::restrict(&plan.paths, plan.support, plan.proxy_port)?;

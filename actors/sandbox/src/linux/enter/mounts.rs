@@ -67,9 +67,10 @@ pub(super) fn replace_root(paths: &Paths, cwd: &Path, has_own_processes: bool) -
         .collect();
     fs::create_dir_all(below("/new", &cwd_as_found))?;
     for (path, _) in &mounts {
-        match below("/old", path).is_dir() {
-            true => fs::create_dir_all(below("/new", path))?,
-            false => drop(File::create(in_new_root(path)?)?),
+        if below("/old", path).is_dir() {
+            fs::create_dir_all(below("/new", path))?
+        } else {
+            drop(File::create(in_new_root(path)?)?)
         }
     }
     for (path, text) in RESOLVER {

@@ -27,7 +27,8 @@ const RESETS_ONLY: [(u16, u8, u8, u32); 5] = [
 
 /// Enters a user namespace, and these further ones.
 pub(super) fn enter_as_user(kinds: CloneFlags) -> Result<(), String> {
-    let (user, group) = (geteuid().as_raw(), getegid().as_raw());
+    let user = geteuid().as_raw();
+    let group = getegid().as_raw();
     unshare(CloneFlags::CLONE_NEWUSER | kinds).doing("create namespaces")?;
     let settings = [
         ("setgroups", "deny".to_owned()),
@@ -52,7 +53,8 @@ pub(super) fn enter(plan: &Plan) -> Result<Vec<OwnedFd>, String> {
 fn network(listen: &[SocketAddr]) -> io::Result<Vec<OwnedFd>> {
     // The messages of rtnetlink(7): `ifinfomsg`, `rtmsg` and `ifaddrmsg`.
     let netlink = socket(AddressFamily::NETLINK, SocketType::RAW, None)?;
-    let (index, up) = (LOOPBACK.to_ne_bytes(), libc::IFF_UP.to_ne_bytes());
+    let index = LOOPBACK.to_ne_bytes();
+    let up = libc::IFF_UP.to_ne_bytes();
     request(&netlink, libc::RTM_SETLINK, &[[0; 4], index, up, up].concat())?;
     let route = [
         libc::AF_INET as u8,

@@ -94,7 +94,8 @@ pub(super) fn restrict(support: SandboxSupport, paths: &Paths, has_proxy: bool) 
 }
 
 fn sockets(support: SandboxSupport, paths: &Paths, has_proxy: bool) -> Refused {
-    let (mut families, mut refused) = (Vec::new(), Refused::new());
+    let mut families = Vec::new();
+    let mut refused = Refused::new();
     // With namespaces, the sockets of other programs can only be in allowed paths.
     if support.landlock_abi >= UNIX_ABI || (support.has_namespaces && paths.shared.is_empty()) {
         families.push(libc::AF_UNIX);

@@ -177,14 +177,16 @@ impl Gate {
 
     /// The kernel answers a connection to any other port with a reset, whose source is what the program wanted.
     fn read_resets(&self) {
-        let (resets, mut packet) = (self.resets.lock(), [0; 80]);
+        let resets = self.resets.lock();
+        let mut packet = [0; 80];
         let Some(socket) = &*resets else { return };
         for _ in 0..RESETS_AT_ONCE_MAX {
             if socket.recv(&mut packet).is_err() {
                 return;
             }
             let segment = &packet[usize::from(packet[0] & 0xf) * 4..];
-            let (port, sequence) = (u16::from_be_bytes([segment[0], segment[1]]), &segment[4..8]);
+            let port = u16::from_be_bytes([segment[0], segment[1]]);
+            let sequence = &segment[4..8];
             if sequence == [0; 4] {
                 let address = Ipv4Addr::new(packet[12], packet[13], packet[14], packet[15]);
                 let host = self.names.lock().host_of(address.into());
@@ -206,9 +208,10 @@ fn has_listener(port: u16) -> bool {
 }
 
 fn authority(host: &str, port: u16) -> String {
-    match host.contains(':') {
-        true => format!("[{host}]:{port}"),
-        false => format!("{host}:{port}"),
+    if host.contains(':') {
+        format!("[{host}]:{port}")
+    } else {
+        format!("{host}:{port}")
     }
 }
 
@@ -217,7 +220,10 @@ async fn through_own_proxy(host: &str, port: u16, is_loopback: bool) -> io::Resu
     let target: Uri = format!("https://{}", authority(host, port))
         .parse()
         .map_err(io::Error::other)?;
-    let Some(proxy) = Matcher::from_env().intercept(&target).filter(|_| !is_loopback) else {
+    if is_loopback {
+        return Ok(None);
+    }
+    let Some(proxy) = Matcher::from_env().intercept(&target) else {
         return Ok(None);
     };
     let mut tunnel = Tunnel::new(proxy.uri().clone(), HttpConnector::new());
@@ -263,9 +269,10 @@ async fn accept(listener: TcpListener, gate: Arc<Gate>, is_proxy: bool) {
         };
         // The program sees a failure as the end of its connection.
         let _ = stream.set_nodelay(true);
-        let _ = match is_proxy {
-            true => proxy::serve(&gate, stream).await,
-            false => gate.forward(stream).await,
+        let _ = if is_proxy {
+            proxy::serve(&gate, stream).await
+        } else {
+            gate.forward(stream).await
         };
     };
     let connections = stream::poll_fn(|context| listener.poll_accept(context).map(Some));

@@ -70,7 +70,8 @@ async fn read_request(inside: &mut TcpStream) -> io::Result<Wanted> {
 }
 
 fn wanted(request: &httparse::Request<'_, '_>, rest: &[u8]) -> Option<Wanted> {
-    let (method, uri) = (request.method?, request.path?.parse::<Uri>().ok()?);
+    let method = request.method?;
+    let uri = request.path?.parse::<Uri>().ok()?;
     let host = uri.host()?.trim_matches(['[', ']']).to_ascii_lowercase();
     let is_tunnel = method == "CONNECT";
     // A request for an https URL outside a tunnel must not go on without encryption.

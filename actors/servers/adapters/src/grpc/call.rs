@@ -61,7 +61,8 @@ pub(super) async fn stream(
     let request = service.request(message, call.deadline.remaining(), call.caller.as_ref());
     let codec = DynamicCodec(method.output.clone());
     let mut stream = service.stream(request, method.path.clone(), codec).await?;
-    let (mut messages, mut bytes_left) = (Vec::new(), service.message_bytes_max);
+    let mut messages = Vec::new();
+    let mut bytes_left = service.message_bytes_max;
     let mut types = ForeignTypes::new(service, method);
     let mut reported_at = Instant::now();
     let end = loop {

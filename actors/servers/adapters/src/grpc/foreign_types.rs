@@ -49,7 +49,8 @@ impl<'a> ForeignTypes<'a> {
             Err(failure) => failure,
             json => return json,
         };
-        let (descriptor, bytes) = (message.descriptor(), message.encode_to_vec());
+        let descriptor = message.descriptor();
+        let bytes = message.encode_to_vec();
         loop {
             let mut unknown = BTreeSet::new();
             let message = self.decode(descriptor.full_name(), &bytes, DEPTH_MAX, &mut unknown);
@@ -111,10 +112,8 @@ impl<'a> ForeignTypes<'a> {
         unknown: &mut BTreeSet<String>,
     ) -> Option<()> {
         if message.descriptor().full_name() == "google.protobuf.Any" {
-            let (url, value) = (
-                message.get_field_by_name("type_url")?,
-                message.get_field_by_name("value")?,
-            );
+            let url = message.get_field_by_name("type_url")?;
+            let value = message.get_field_by_name("value")?;
             let inner = self.decode(
                 url.as_str()?.rsplit('/').next()?,
                 value.as_bytes()?,

@@ -163,7 +163,8 @@ impl Reader<'_> {
             ));
             return;
         };
-        let (input, is_wrapped) = (method.input(), !is_object(&method.input()));
+        let input = method.input();
+        let is_wrapped = !is_object(&method.input());
         let schema = self.input_schema(&input, is_wrapped, &label);
         let name = self.name(service, method);
         let tool = json!({

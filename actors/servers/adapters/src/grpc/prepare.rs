@@ -18,7 +18,8 @@ const DESCRIPTION_CHARS_MAX: usize = 100;
 /// # Errors
 /// [`DescriptorsError`].
 pub async fn prepare(source: &mut GrpcSource) -> Result<Prepared, DescriptorsError> {
-    let (protos, descriptors) = (std::mem::take(&mut source.protos), source.descriptors.take());
+    let protos = std::mem::take(&mut source.protos);
+    let descriptors = source.descriptors.take();
     let text = match (descriptors, protos.is_empty()) {
         (Some(_), false) => return Err(DescriptorsError::Both),
         (Some(text), true) if text.is_empty() => {

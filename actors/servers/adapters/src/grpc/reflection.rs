@@ -43,7 +43,8 @@ async fn files_with(
     version: &'static str,
     names: &[String],
 ) -> Result<(Files, Vec<String>), String> {
-    let (mut files, mut notes) = (Files::default(), Vec::new());
+    let mut files = Files::default();
+    let mut notes = Vec::new();
     let questions = names.iter().cloned().map(MessageRequest::FileContainingSymbol);
     let answers = ask(service, version, questions.collect()).await;
     for (name, answer) in names.iter().zip(answers.map_err(|status| as_cause(&status))?) {

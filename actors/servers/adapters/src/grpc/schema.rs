@@ -39,7 +39,8 @@ impl Writer<'_> {
         if let Some(schema) = well_known(message.full_name()) {
             return schema;
         }
-        let (mut properties, mut required) = (Map::new(), Vec::new());
+        let mut properties = Map::new();
+        let mut required = Vec::new();
         for field in message.fields() {
             let behavior = self.behavior(&field.options());
             let mut schema = self.field(&field);
@@ -89,7 +90,9 @@ impl Writer<'_> {
             let names: Vec<String> = oneof.fields().map(|field| field.json_name().to_owned()).collect();
             parts.push(format!("Set at most one of {}.", names.join(", ")));
         }
-        if let Some(own) = schema["description"].as_str().filter(|_| !parts.is_empty()) {
+        if let Some(own) = schema["description"].as_str()
+            && !parts.is_empty()
+        {
             parts.push(own.to_owned());
         }
         describe(&mut schema, Some(&parts.join("\n")));

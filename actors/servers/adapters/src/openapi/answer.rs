@@ -66,7 +66,9 @@ pub(super) async fn result_of(
         // Services repeat the credentials that they reject.
         *text = without_credentials(std::mem::take(text), credentials);
     }
-    if let Some(content) = result["content"].as_array_mut().filter(|_| !lines.is_empty()) {
+    if let Some(content) = result["content"].as_array_mut()
+        && !lines.is_empty()
+    {
         content.push(text_block(&lines.join("\n")));
     }
     result
@@ -106,7 +108,11 @@ async fn result_of_body(response: Response, bytes_max: usize, headers: &[String]
         value.to_str().ok().map(str::to_owned)
     };
     let content_type = header(CONTENT_TYPE);
-    let location = header(LOCATION).filter(|_| status.is_redirection());
+    let location = if status.is_redirection() {
+        header(LOCATION)
+    } else {
+        None
+    };
     let mut address = response.url().clone();
     let body = match whole(response, bytes_max).await {
         Ok(body) => body,

@@ -279,7 +279,11 @@ impl Body {
                 ));
             }
             let given = given.filter(|given| member.admits_null || sends_null || !given.is_null());
-            let given = given.filter(|_| whole.is_none() || member.argument != self.argument);
+            let given = if whole.is_none() || member.argument != self.argument {
+                given
+            } else {
+                None
+            };
             if let Some(given) = given {
                 value.insert(member.name.clone(), given.clone());
             }

@@ -298,7 +298,8 @@ impl<'a> Bundler<'a> {
     /// The reference as it is in the bundled document. What it names is copied, or its file is missing.
     fn reference(&mut self, reference: &str, url: Option<&Url>) -> String {
         let files = self.files;
-        let (mut followed, mut url) = (reference.to_owned(), url.cloned());
+        let mut followed = reference.to_owned();
+        let mut url = url.cloned();
         for _ in 0..REFERENCES_MAX {
             let (address, fragment) = followed.split_once('#').unwrap_or((followed.as_str(), ""));
             let Some(pointer) = pointer_of(fragment) else {

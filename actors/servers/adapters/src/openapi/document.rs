@@ -306,7 +306,8 @@ pub(super) fn pointer_of(fragment: &str) -> Option<String> {
 
 /// The reference to follow when a pointer leads through another reference, as when all schemas are in another file.
 pub(super) fn continued(root: &Value, pointer: &str) -> Option<String> {
-    let (mut value, mut rest) = (root, pointer);
+    let mut value = root;
+    let mut rest = pointer;
     while let Some(steps) = rest.strip_prefix('/') {
         let step_bytes = steps.find('/').unwrap_or(steps.len());
         let (step, after) = steps.split_at(step_bytes);
@@ -315,7 +316,8 @@ pub(super) fn continued(root: &Value, pointer: &str) -> Option<String> {
             let separator = if reference.contains('#') { "" } else { "#" };
             return Some(format!("{reference}{separator}{rest}"));
         };
-        (value, rest) = (next, after);
+        value = next;
+        rest = after;
     }
     None
 }

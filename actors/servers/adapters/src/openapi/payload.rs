@@ -111,7 +111,8 @@ impl File {
         };
         let mut parts = head.split(';');
         let media_type = parts.next().filter(|media_type| media_type.contains('/'));
-        let (mut name, mut is_base64) = (None, false);
+        let mut name = None;
+        let mut is_base64 = false;
         for part in parts {
             is_base64 |= part.eq_ignore_ascii_case("base64");
             if let Some(("name" | "filename", value)) = part.split_once('=') {

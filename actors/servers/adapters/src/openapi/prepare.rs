@@ -84,7 +84,8 @@ pub async fn prepare(source: &mut OpenApiSource, fetching: &Fetching) -> Result<
         fetched.map(|(text, _)| text).map_err(|error| error.to_string())
     };
     let (text, mut notes) = in_one_piece(text, document_url.clone(), load).await?;
-    let (base_url, schemes) = (source.base_url.clone(), schemes_with_credentials(source));
+    let base_url = source.base_url.clone();
+    let schemes = schemes_with_credentials(source);
     let operations = source.operations.clone().unwrap_or_default();
     let reading = blocking(move || {
         let read = read(&text, base_url, document_url.as_ref(), schemes, operations)?;
@@ -152,12 +153,14 @@ pub async fn token_url(text: Arc<str>, base_url: &str) -> Result<Url, String> {
     let document = read
         .unwrap_or(Err(DocumentError::Internal))
         .map_err(|error| error.to_string())?;
-    let stated = document
-        .security_schemes()
-        .find_map(|(_, scheme)| match scheme["flow"] == "application" {
-            true => scheme["tokenUrl"].as_str(), // Swagger 2.0
-            false => scheme["flows"]["clientCredentials"]["tokenUrl"].as_str(),
-        });
+    let stated = document.security_schemes().find_map(|(_, scheme)| {
+        if scheme["flow"] == "application" {
+            scheme["tokenUrl"].as_str()
+        } else {
+            // Swagger 2.0
+            scheme["flows"]["clientCredentials"]["tokenUrl"].as_str()
+        }
+    });
     let url = stated.and_then(|stated| Url::parse(base_url).ok()?.join(stated).ok());
     url.ok_or_else(|| {
         "the OpenAPI document has no flow `clientCredentials` with a `tokenUrl`; set a token with --secret"

@@ -106,9 +106,12 @@ impl Making<'_> {
 
     /// An object whose members are written as parameters must not write another one, or a credential.
     fn check_members(&self, parameter: &Parameter, value: &Value) -> Result<(), String> {
-        let Some(members) = value.as_object().filter(|_| parameter.style.spreads_members()) else {
+        let Some(members) = value.as_object() else {
             return Ok(());
         };
+        if !parameter.style.spreads_members() {
+            return Ok(());
+        }
         let others = self.operation.parameters.iter();
         let others = others.filter(|other| other.place == parameter.place && other.name != parameter.name);
         let credentials = self.credentials.iter();

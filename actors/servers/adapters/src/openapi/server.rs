@@ -120,7 +120,11 @@ impl OpenApiServer {
         let mut targeted = HashMap::new();
         let mut tools = Vec::new();
         for operation in operations {
-            let servers = operation.servers.as_ref().filter(|_| has_own_servers);
+            let servers = if has_own_servers {
+                operation.servers.as_ref()
+            } else {
+                None
+            };
             let url = servers
                 .and_then(|servers| first_url(servers, document_url.as_ref().or(Some(&target.base_url))));
             let target = match url {

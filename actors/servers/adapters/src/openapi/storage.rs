@@ -61,7 +61,8 @@ impl Documents {
         let count = u32::try_from(pieces.len()).unwrap_or(u32::MAX);
         let mut guards = RecordBatch::default();
         for (number, piece) in pieces.into_iter().enumerate() {
-            let (key, text) = (key(server, &digest, number), piece.to_owned());
+            let key = key(server, &digest, number);
+            let text = piece.to_owned();
             let piece = Piece { count, text };
             let version = self.tree.version_of(&key, &piece);
             let kept = self.tree.get_versioned(&key)?;
@@ -143,14 +144,14 @@ mod tests {
     async fn what_refers_to_a_document_is_not_written_when_a_part_of_it_was_forgotten() {
         let folder = tempfile::tempdir().unwrap();
         let store = Store::open(folder.path()).unwrap();
-        let (documents, entries) = (
-            Documents::new(&store),
-            store.replicated::<String>("entries", 1, LifeCycle::TEST),
-        );
+        let documents = Documents::new(&store);
+        let entries = store.replicated::<String>("entries", 1, LifeCycle::TEST);
         let server: ServerName = "pets".parse().unwrap();
         let text = "ä".repeat(PIECE_BYTES_MAX);
         let refer = |guards: RecordBatch| {
-            let (mut batch, store, entries) = (guards, store.clone(), entries.clone());
+            let mut batch = guards;
+            let store = store.clone();
+            let entries = entries.clone();
             async move {
                 entries
                     .put_into(&mut batch, "pets", &"refers".to_owned())

@@ -105,7 +105,8 @@ fn converted_operation(root: &Value, item: &Value, operation: &Map<String, Value
     converted.extend(headers.map(|headers| ("responses".to_owned(), headers)));
     let consumes = operation.get("consumes").unwrap_or(&root["consumes"]);
     let consumes = strings(consumes);
-    let (mut parameters, mut fields) = (Vec::new(), Vec::new());
+    let mut parameters = Vec::new();
+    let mut fields = Vec::new();
     for parameter in all_parameters(root, item, operation) {
         match parameter["in"].as_str() {
             Some("body") => {
@@ -154,7 +155,9 @@ fn body(parameter: &Value, consumes: &[&str]) -> Value {
 }
 
 fn form(fields: &[&Value], consumes: &[&str]) -> Value {
-    let (mut properties, mut encoding, mut required) = (Map::new(), Map::new(), Vec::new());
+    let mut properties = Map::new();
+    let mut encoding = Map::new();
+    let mut required = Vec::new();
     for field in fields {
         let Some(name) = field["name"].as_str() else {
             continue;

@@ -513,7 +513,8 @@ async fn swagger_2_documents_become_tools() {
 
 #[tokio::test]
 async fn operations_use_their_own_servers_unless_the_user_gives_one() {
-    let (one, other) = (service().await, service().await);
+    let one = service().await;
+    let other = service().await;
     let document = json!({
         "openapi": "3.2.0", "info": {}, "servers": [{"url": one.base_url}],
         "paths": {

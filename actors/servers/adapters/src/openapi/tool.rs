@@ -81,7 +81,7 @@ impl Arguments {
             self.required.push(name.to_owned());
         }
         self.properties.insert(name.to_owned(), schema);
-        default.filter(|_| is_required)
+        if is_required { default } else { None }
     }
 }
 
@@ -402,7 +402,8 @@ fn descriptor(
             .find_map(|part| part[member].as_str());
         said.map(str::trim).filter(|text| !text.is_empty())
     };
-    let (summary, details) = (text("summary"), text("description"));
+    let summary = text("summary");
+    let details = text("description");
     let mut description = match (summary, details) {
         (Some(summary), Some(details)) if details.starts_with(summary) => details.to_owned(),
         (Some(summary), Some(details)) => format!("{summary}\n\n{details}"),

@@ -136,7 +136,7 @@ impl Board {
         news.apply(&mut now);
         let has_answered = now.failures_in_a_row == 0 && now.last_probe == now.last_active;
         let probe = (now.last_probe != before.last_probe && now.last_probe.is_some())
-            .then_some(now.latency_ms.filter(|_| has_answered));
+            .then_some(if has_answered { now.latency_ms } else { None });
         self.change(name, probe, Source::OtherNode, |report| *report = now);
     }
 
@@ -152,7 +152,8 @@ impl Board {
         let mut known = self.known.lock();
         let known = known.entry(name.clone()).or_default();
         let mut report = HealthReport::clone(&known.report);
-        let (before, starting_before) = (report.status, report.starting.clone());
+        let before = report.status;
+        let starting_before = report.starting.clone();
         change(&mut report);
         report.outage_ended_at = known.report.outage_ended_at;
         // Checks that met an open circuit have not seen the fault, so later ones cannot tell its end.

@@ -98,7 +98,8 @@ pub fn child(
     upstreams: UpstreamsHandle,
     cluster: ClusterHandle,
 ) -> (ChildSpec, HealthHandle) {
-    let (events, store) = (upstreams.clone(), store.clone());
+    let events = upstreams.clone();
+    let store = store.clone();
     let parts = Parts {
         settings,
         servers: Arc::new(registry),
@@ -142,9 +143,12 @@ pub(super) fn build(
         settings: parts.settings,
         probes: Arc::new(Semaphore::new(PROBES_AT_ONCE_MAX)),
     });
-    let (system, supervisor) = (system.clone(), probers.handle());
+    let system = system.clone();
+    let supervisor = probers.handle();
     let running = RunningProbers::default();
-    let (servers, connections, cluster) = (parts.servers, parts.connections, parts.cluster);
+    let servers = parts.servers;
+    let connections = parts.connections;
+    let cluster = parts.cluster;
     let secrets = parts.secrets;
     let host = ProbersHost {
         keeper: mailbox.clone(),
@@ -197,7 +201,8 @@ impl Actor for Keeper {
     const KIND: &'static str = "health";
 
     async fn started(&mut self, ctx: &Context<Self>) -> Result<(), ActorError> {
-        let (mailbox, mut changes) = (ctx.mailbox().clone(), self.servers.changes());
+        let mailbox = ctx.mailbox().clone();
+        let mut changes = self.servers.changes();
         ctx.spawn("follow the registry", async move {
             loop {
                 let _ = tokio::time::timeout(RECONCILE_EVERY, changes.next()).await;
@@ -207,7 +212,8 @@ impl Actor for Keeper {
                 }
             }
         });
-        let (mailbox, mut epochs) = (ctx.mailbox().clone(), self.cluster.epochs());
+        let mailbox = ctx.mailbox().clone();
+        let mut epochs = self.cluster.epochs();
         ctx.spawn("follow the cluster", async move {
             while epochs.changed().await.is_ok() {
                 // A full mailbox means that it will look soon.
@@ -222,7 +228,8 @@ impl Actor for Keeper {
             "listen to other nodes",
             read_all(self.cluster.clone(), placed::RPC, Arc::new(reader)),
         );
-        let (mailbox, mut events) = (ctx.mailbox().clone(), (self.connections)());
+        let mailbox = ctx.mailbox().clone();
+        let mut events = (self.connections)();
         ctx.spawn("follow connections", async move {
             loop {
                 let message = match events.recv().await {
@@ -234,7 +241,8 @@ impl Actor for Keeper {
                 let _ = mailbox.tell(message);
             }
         });
-        let (mailbox, mut secrets) = (ctx.mailbox().clone(), (self.secrets)());
+        let mailbox = ctx.mailbox().clone();
+        let mut secrets = (self.secrets)();
         ctx.spawn("follow the secrets", async move {
             while secrets.next().await.is_some() {
                 // A refusal is on record as a dead letter; the next probe finds the secret.
@@ -339,7 +347,8 @@ impl Keeper {
     async fn start(&self, name: &ServerName, transport: Option<Transport>, first_probe_after: Duration) {
         let path = self.supervisor.path().child(name);
         let mailbox = Mailbox::new(&self.system, path, PROBER_MESSAGES_MAX);
-        let (of_prober, ground) = (name.clone(), Arc::clone(&self.ground));
+        let of_prober = name.clone();
+        let ground = Arc::clone(&self.ground);
         let spec = ChildSpec::actor(mailbox.clone(), move || {
             Prober::new(of_prober.clone(), Arc::clone(&ground), first_probe_after)
         });

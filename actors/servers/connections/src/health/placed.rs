@@ -73,8 +73,10 @@ impl HealthNews {
             uptime_24h: now.uptime_24h,
         };
         let mut as_before = now.clone();
-        (as_before.last_probe, as_before.last_active) = (before.last_probe, before.last_active);
-        (as_before.latency_ms, as_before.uptime_24h) = (before.latency_ms, before.uptime_24h);
+        as_before.last_probe = before.last_probe;
+        as_before.last_active = before.last_active;
+        as_before.latency_ms = before.latency_ms;
+        as_before.uptime_24h = before.uptime_24h;
         if as_before == *before {
             return (format!("{name} probed"), Self::Probed(probed));
         }

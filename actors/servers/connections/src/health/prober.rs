@@ -160,7 +160,8 @@ impl Prober {
         self.is_soon = false;
         self.timer = None;
         self.waiters.append(&mut self.next_waiters);
-        let (name, ground) = (self.name.clone(), Arc::clone(&self.ground));
+        let name = self.name.clone();
+        let ground = Arc::clone(&self.ground);
         let is_reconfigured = std::mem::take(&mut self.is_reconfigured);
         ctx.spawn_to_self("probe", async move {
             if is_reconfigured {
@@ -243,11 +244,13 @@ impl Prober {
         let failures = self.judge.failures_in_a_row();
         // The node itself answers for a process that is stopped or busy.
         let is_idle = answer.info.process.is_idle;
-        let last_ms = self
-            .ground
-            .board
-            .report(&self.name)
-            .and_then(|report| report.latency_ms.filter(|_| is_idle || answer.is_busy));
+        let last_ms = self.ground.board.report(&self.name).and_then(|report| {
+            if is_idle || answer.is_busy {
+                report.latency_ms
+            } else {
+                None
+            }
+        });
         let latency_ms = last_ms.unwrap_or(answer.latency.as_secs_f64() * 1_000.0);
         let now = self.ground.board.now();
         let probe = answer.rejection.is_none().then_some(latency_ms);
@@ -337,10 +340,11 @@ impl Prober {
             return;
         }
         let status: &str = report.status.into();
-        let reason = report
-            .last_error
-            .as_deref()
-            .filter(|_| report.failures_in_a_row > 0);
+        let reason = if report.failures_in_a_row > 0 {
+            report.last_error.as_deref()
+        } else {
+            None
+        };
         self.ground.reach.note(
             &self.name,
             &match reason {
@@ -449,7 +453,8 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn a_slow_start_leaves_the_ping_its_whole_time() {
-        let (name, within) = (ServerName::new("slow").unwrap(), Duration::from_secs(10));
+        let name = ServerName::new("slow").unwrap();
+        let within = Duration::from_secs(10);
         let failure = start_and_probe(&SlowStart, &name, within).await.unwrap_err();
         assert_eq!(failure, timed_out(within, false));
     }

@@ -94,7 +94,8 @@ impl Failure {
 
     /// The failure as the error of the caller's request.
     pub(super) fn into_error(self, server: &ServerName, method: &str) -> UpstreamError {
-        let (server, method) = (server.clone(), method.to_owned());
+        let server = server.clone();
+        let method = method.to_owned();
         match self {
             Self::NotSent(reason) => UpstreamError::Unreachable { server, reason },
             Self::Lost(reason) => UpstreamError::Died {

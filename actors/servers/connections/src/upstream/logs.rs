@@ -125,7 +125,8 @@ mod tests {
 
     #[test]
     fn only_logs_that_have_grown_are_copied() {
-        let (logs, mut sizes) = (ServerLogs::default(), HashMap::new());
+        let logs = ServerLogs::default();
+        let mut sizes = HashMap::new();
         let names = ["quiet", "busy"].map(|name| ServerName::new(name).unwrap());
         for name in &names {
             logs.of(name).note("starting");
@@ -140,7 +141,8 @@ mod tests {
 
     #[test]
     fn each_of_many_people_reads_only_their_own_lines_without_tokens() {
-        let (logs, server) = (ServerLogs::default(), ServerName::new("mail").unwrap());
+        let logs = ServerLogs::default();
+        let server = ServerName::new("mail").unwrap();
         let person =
             |number: usize| Principal::of_key("ada", Role::Admin, KeyId::from_ulid(Ulid(number as u128)));
         let log_of = |number| logs.of_connection(&server, &Identity::Principal(person(number).identity()));

@@ -60,9 +60,12 @@ pub(super) fn with_refusals(
     call: &Call<'_>,
     outcome: Result<RawReply, Failure>,
 ) -> Result<RawReply, Failure> {
-    let Some(refusals) = connection.refusals().filter(|_| CALLS.contains(&call.method)) else {
+    let Some(refusals) = connection.refusals() else {
         return outcome;
     };
+    if !CALLS.contains(&call.method) {
+        return outcome;
+    }
     let has_failed = match &outcome {
         Ok(reply) => is_server_error(reply),
         Err(failure) => matches!(failure, Failure::Lost(_)),
@@ -118,7 +121,8 @@ fn refusal_notice(
     }
 
     let sentences = |refusal: &Refusal| {
-        let (action, remedy) = (refusal.action(), remedy(&pooled_server.name, refusal));
+        let action = refusal.action();
+        let remedy = remedy(&pooled_server.name, refusal);
         format!(
             "Troupe's sandbox does not allow {action}. If the server needs this, an administrator can run `{remedy}`."
         )

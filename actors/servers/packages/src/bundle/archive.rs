@@ -48,7 +48,8 @@ pub(super) async fn unpacked(source: &Source<'_>, bundles: &Path) -> Result<Path
     let key = expected
         .clone()
         .unwrap_or_else(|| hex::encode(Sha256::digest(url.as_str())));
-    let (folder, fault) = (bundles.join(&key), bundles.join(format!("{key}.fault")));
+    let folder = bundles.join(&key);
+    let fault = bundles.join(format!("{key}.fault"));
     if folder.is_dir() {
         mark_used(&folder);
         return Ok(folder);
@@ -102,7 +103,11 @@ fn mark_used(folder: &Path) {
 /// The recent errors of bundles.
 fn fault_in(file: &Path) -> Option<String> {
     let is_recent = age_of(file).is_some_and(|age| age < FAULTY_FOR);
-    fs::read_to_string(file).ok().filter(|_| is_recent)
+    if is_recent {
+        fs::read_to_string(file).ok()
+    } else {
+        None
+    }
 }
 
 fn temporary_in(bundles: &Path) -> Result<TempDir, String> {
@@ -131,7 +136,8 @@ async fn download(url: Url, file: &Path) -> Result<String, String> {
     }
     let not_written = |error: io::Error| format!("the bundle cannot be written to the disk ({error})");
     let mut file = tokio::fs::File::create(file).await.map_err(not_written)?;
-    let (mut hash, mut bytes) = (Sha256::new(), 0);
+    let mut hash = Sha256::new();
+    let mut bytes = 0;
     while let Some(chunk) = response.chunk().await.map_err(failed)? {
         bytes += chunk.len() as u64;
         if bytes > ARCHIVE_BYTES_MAX {
@@ -147,7 +153,8 @@ async fn download(url: Url, file: &Path) -> Result<String, String> {
 }
 
 fn hash_of(file: &Path) -> io::Result<String> {
-    let (mut file, mut hash) = (File::open(file)?, Sha256::new());
+    let mut file = File::open(file)?;
+    let mut hash = Sha256::new();
     let mut buffer = vec![0; 64 * 1024];
     loop {
         match file.read(&mut buffer)? {

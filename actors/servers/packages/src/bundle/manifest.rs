@@ -105,7 +105,8 @@ impl Manifest {
         }
         let template = self.server.template()?;
         let mut variables = place.variables();
-        let (mut settings, mut missing) = (BTreeSet::new(), Vec::new());
+        let mut settings = BTreeSet::new();
+        let mut missing = Vec::new();
         for (key, setting) in self.user_config.iter().flatten() {
             let values = match given_for(key, &template.env, given) {
                 Some((name, value)) => {

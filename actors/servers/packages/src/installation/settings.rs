@@ -71,7 +71,8 @@ impl Installation<'_> {
         drop(pipes.stdin);
         let (failure, answer, remarks) =
             tokio::join!(tree.failure(), all_of(pipes.stdout), all_of(pipes.stderr));
-        let (answer, remarks) = (answer?, remarks?);
+        let answer = answer?;
+        let remarks = remarks?;
         if failure.is_none() && !answer.is_empty() {
             return Ok((answer, remarks));
         }
@@ -107,7 +108,8 @@ impl Installation<'_> {
             ..Settings::default()
         };
         for (name, value) in inherited(has_credentials, network) {
-            let (name, value) = (name.to_string_lossy(), value.to_string_lossy());
+            let name = name.to_string_lossy();
+            let value = value.to_string_lossy();
             settings.readable.extend(certificates(&value));
             settings.env.insert(name.into_owned(), value.into_owned());
         }

@@ -60,7 +60,8 @@ impl Homes for Shared {
 
 impl Shared {
     async fn wait_until_ready(&self, name: &ServerName) -> Result<(), PlacementError> {
-        let (mut epochs, patience) = (self.cluster.epochs(), Deadline::within(PATIENCE));
+        let mut epochs = self.cluster.epochs();
+        let patience = Deadline::within(PATIENCE);
         loop {
             let membership = self.cluster.membership();
             // The planner places nothing yet, so there is nothing to wait for.
@@ -187,7 +188,8 @@ impl Shared {
     }
 
     async fn acquire_home(&self, needs: &Needs, placement: &Placement) -> Result<(), PlacementError> {
-        let (name, folders) = (&needs.name, self.folders(&needs.name)?);
+        let name = &needs.name;
+        let folders = self.folders(&needs.name)?;
         let before = self.files.get(&needs.key())?;
         let source = match before.as_ref().filter(|before| before.has_home()) {
             Some(before) => self.source(needs, placement, before).await?,
@@ -213,7 +215,8 @@ impl Shared {
                 event = said.map(|(severity, text)| (name, severity, text));
             }
         }
-        (after.holder, after.is_restored) = (self.own, false);
+        after.holder = self.own;
+        after.is_restored = false;
         after.claims += 1;
         // The holder may have recorded a copy meanwhile. Only another claim, or a restore, must stop this one.
         let current = self.files.get(&needs.key())?;
@@ -258,8 +261,10 @@ impl Shared {
         placement: &Placement,
         files: &FilesRecord,
     ) -> Result<Source, PlacementError> {
-        let (name, membership) = (&needs.name, self.cluster.membership());
-        let (node, holder) = (self.cluster.name_of(self.own), self.cluster.name_of(files.holder));
+        let name = &needs.name;
+        let membership = self.cluster.membership();
+        let node = self.cluster.name_of(self.own);
+        let holder = self.cluster.name_of(files.holder);
         if files.is_held_by(self.own) && self.folders(name)?.homes().exists() {
             return Ok(Source::Own);
         }

@@ -202,7 +202,7 @@ impl Shared {
             .unwrap_or(saved.server.as_str());
         let key = key_of(folder, saved.registered_at);
         let mut files = saved.files.clone();
-        files.copy = files.copy.filter(|_| archive.is_some());
+        files.copy = if archive.is_some() { files.copy } else { None };
         let current = self.files.get(&key)?;
         match (&mut files.copy, archive) {
             (Some(copy), Some(archive)) => {
@@ -212,7 +212,8 @@ impl Shared {
                     files.holder = current.holder;
                     files.written_on = current.written_on.or(files.written_on);
                 }
-                (files.is_restored, files.trouble) = (true, None);
+                files.is_restored = true;
+                files.trouble = None;
                 // The backup does not go on from the present files, so they must be set aside.
                 files.began_from.clear();
             }
@@ -236,7 +237,8 @@ impl Shared {
 
     /// A server that waits for a node gets its files when that is there.
     fn next_to_be_restored(&self) -> Option<ServerName> {
-        let (registry, membership) = (self.registry.view(), self.cluster.membership());
+        let registry = self.registry.view();
+        let membership = self.cluster.membership();
         let mut servers = registry.entries().filter_map(|entry| self.needs_of(entry));
         let pending = servers.find(|needs| {
             let has_node = match self.placement_of(needs) {

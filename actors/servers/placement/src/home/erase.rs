@@ -121,7 +121,7 @@ impl Shared {
             let clearing = unwanted.clone();
             let needed = needs.as_ref().and_then(Needs::needed_copy).cloned();
             let is_in_needed = try_blocking(move || clearing.clear(&folder, needed.as_ref())).await?;
-            if let Some(needs) = needs.filter(|_| is_in_needed) {
+            if is_in_needed && let Some(needs) = needs {
                 is_done = false;
                 self.drop_unrenewable_copy(&needs).await?;
             }
@@ -138,9 +138,12 @@ impl Shared {
     /// The copy has other people's homes, too, so it stays until its holder has renewed it, unless no second node takes a new one.
     async fn drop_unrenewable_copy(&self, needs: &Needs) -> Result<(), PlacementError> {
         let second = self.placement_of(needs).and_then(|placement| placement.second);
-        let Some(before) = self.held_files(needs).filter(|_| second.is_none()) else {
+        let Some(before) = self.held_files(needs) else {
             return Ok(());
         };
+        if second.is_some() {
+            return Ok(());
+        }
         let mut after = before.clone();
         after.copy = None;
         after.revertible = None;

@@ -30,9 +30,12 @@ pub(crate) async fn delete_expired(shared: &Shared) -> Result<(), PlacementError
     shared.upstreams.remove_outdated_homes();
     let registry = &shared.registry;
     for summary in registry.set_aside().all()? {
-        let Some(name) = summary.folder.as_deref().filter(|_| !summary.keeps_folder()) else {
+        let Some(name) = summary.folder.as_deref() else {
             continue;
         };
+        if summary.keeps_folder() {
+            continue;
+        }
         let Some(folder) = shared
             .upstreams
             .folder_named(name)

@@ -173,10 +173,17 @@ impl Shared {
 
     /// The files that [`tidy`](Self::tidy) is going to remove. Blocks.
     pub fn outdated_copies(&self, name: &ServerName) -> Vec<PathBuf> {
-        let (Ok(folders), Ok((needs, placement))) = (self.folders(name), self.placed(name)) else {
+        let Ok(folders) = self.folders(name) else {
             return Vec::new();
         };
-        let files = needs.files.as_ref().filter(|_| needs.is_carried());
+        let Ok((needs, placement)) = self.placed(name) else {
+            return Vec::new();
+        };
+        let files = if needs.is_carried() {
+            needs.files.as_ref()
+        } else {
+            None
+        };
         if !placement.runs_on(self.own) && files.is_some_and(|files| self.is_handing_over(files)) {
             return Vec::new();
         }

@@ -139,11 +139,14 @@ impl Plan<'_> {
     }
 
     fn first_node(&self) -> Option<(NodeId, &'static str)> {
-        let (needs, membership) = (self.needs, self.membership);
+        let needs = self.needs;
+        let membership = self.membership;
         if let Some(node) = needs.bound_to() {
             return Some((node, "its files are there"));
         }
-        if let Some(files) = needs.files.as_ref().filter(|_| needs.is_carried()) {
+        if let Some(files) = needs.files.as_ref()
+            && needs.is_carried()
+        {
             let cannot_leave = needs.home_out_of_reach(membership).is_some();
             if cannot_leave || membership.members.contains_key(&files.holder) {
                 return Some((files.holder, "its files are there"));
@@ -201,7 +204,9 @@ impl Plan<'_> {
         if !self.is_up(node) {
             return Some(format!("{name} was drained or stopped"));
         }
-        if let Some(on) = self.needs.on.as_ref().filter(|_| !self.is_allowed(node)) {
+        if let Some(on) = self.needs.on.as_ref()
+            && !self.is_allowed(node)
+        {
             return Some(format!("{name} does not match --on {on}"));
         }
         // A running process stays, even if its program has been deleted.

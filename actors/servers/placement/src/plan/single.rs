@@ -78,7 +78,8 @@ impl Plan<'_> {
     }
 
     fn may_return_home(&self, placement: &Placement) -> bool {
-        let (node, home) = (placement.nodes[0], placement.home);
+        let node = placement.nodes[0];
+        let home = placement.home;
         let is_ready =
             self.long_up.contains(&home) && self.is_fit(home) && !placement.failed.contains_key(&home);
         node != home && is_ready && self.is_idle(node)

@@ -40,7 +40,8 @@ impl Plan<'_> {
 
     /// Gives the replica of a node that is down to a further node, or else to one that has a replica.
     fn replace(&self, placement: &mut Placement, replica: usize) {
-        let (mut nodes, from) = (placement.nodes.clone(), placement.nodes[replica]);
+        let mut nodes = placement.nodes.clone();
+        let from = placement.nodes[replica];
         let alive: Vec<NodeId> = nodes
             .iter()
             .copied()
@@ -84,7 +85,10 @@ impl Plan<'_> {
         }
         // An MCP session stays with its own process.
         let may_move = self.needs.is_enabled && (self.needs.is_shared || self.is_idle(from));
-        let Some(to) = further.filter(|_| may_move) else {
+        if !may_move {
+            return;
+        }
+        let Some(to) = further else {
             return;
         };
         let rank = |node: NodeId| (self.shares_zone(node, &others), self.loads.of(node));

@@ -158,7 +158,8 @@ fn written_files_bind_only_new_servers_that_are_not_stateless() {
         for state in [MemberState::Draining, MemberState::Down] {
             let mut world = World::new(2);
             world.settle();
-            (world.needs.stays_with_files, world.needs.is_stateless) = (stays_with_files, is_stateless);
+            world.needs.stays_with_files = stays_with_files;
+            world.needs.is_stateless = is_stateless;
             world.needs.written_on = Some(id(1));
             world.set(1, state);
             assert_eq!(world.settle(), [id(node)]);
@@ -188,7 +189,8 @@ fn a_named_path_binds_a_server_to_its_node_until_on_names_another() {
 #[test]
 fn a_server_returns_to_its_written_files_when_its_sandbox_is_turned_off() {
     let mut world = World::new(2);
-    (world.needs.written_on, world.needs.is_sandboxed) = (Some(id(1)), true);
+    world.needs.written_on = Some(id(1));
+    world.needs.is_sandboxed = true;
     world.settle();
     world.set(1, MemberState::Draining);
     assert_eq!(world.settle(), [id(2)]);
@@ -265,7 +267,8 @@ fn a_server_runs_only_on_nodes_with_its_label() {
 #[test]
 fn replicas_take_new_nodes_and_keep_their_positions() {
     let mut world = World::new(1);
-    (world.needs.is_stateless, world.needs.replicas) = (true, 3);
+    world.needs.is_stateless = true;
+    world.needs.replicas = 3;
     assert_eq!(world.settle(), [id(1); 3]);
     world.join(2);
     world.join(3);
@@ -284,7 +287,8 @@ fn only_a_stateless_server_moves_for_balance_and_not_during_a_session() {
     world.join(2);
     world.loads = Loads([(id(1), 1)].into());
     assert_eq!(world.settle(), [id(1)]);
-    (world.needs.is_stateless, world.needs.is_shared) = (true, false);
+    world.needs.is_stateless = true;
+    world.needs.is_shared = false;
     world.report(1).is_idle = false;
     assert_eq!(world.settle(), [id(1)]);
     world.report(1).is_idle = true;

@@ -56,7 +56,8 @@ pub(crate) fn transport(manifest: &ServerJson, given: &SuppliedValues) -> Derive
         packages.partition(|(_, package)| package.registry_type == package::BUNDLE);
     let others: Vec<_> = remotes.chain(packages.into_iter().map(from_package)).collect();
     let needs_bundle = !others.iter().any(Result::is_ok);
-    let bundles = bundles.into_iter().filter(|_| needs_bundle).map(from_package);
+    let bundles = if needs_bundle { bundles } else { Vec::new() };
+    let bundles = bundles.into_iter().map(from_package);
     for way in others.into_iter().chain(bundles) {
         match way {
             Ok(way) => ways.push(way),
@@ -149,9 +150,10 @@ impl Inputs {
             };
             if lacks(variables, name, braces) {
                 // `${NAME}` is a common mistake for `{NAME}`.
-                let before = match variables.contains_key(name) {
-                    true => before,
-                    false => before.strip_suffix('$').unwrap_or(before),
+                let before = if variables.contains_key(name) {
+                    before
+                } else {
+                    before.strip_suffix('$').unwrap_or(before)
                 };
                 text.push_str(&escaped(before));
                 let input = variables.get(name).cloned().unwrap_or_default();

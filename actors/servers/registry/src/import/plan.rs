@@ -61,7 +61,8 @@ pub(crate) fn plan(
         planner.leave_out(index, &name);
     }
     for item in read.items {
-        let (index, manifest_name) = (as_u32(item.index), item.manifest.name.clone());
+        let index = as_u32(item.index);
+        let manifest_name = item.manifest.name.clone();
         if let Err(error) = planner.take(item) {
             let name = manifest_name
                 .strip_prefix(LOCAL_NAMESPACE)

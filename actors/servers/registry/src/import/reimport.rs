@@ -48,7 +48,10 @@ pub(super) fn keep_added_values(entry: &mut DraftTransport, record: &ServerRecor
     let imported = record
         .latest()
         .and_then(|latest| latest.manifest.meta.get(META_IMPORTED_VALUES));
-    let (Some(imported), Some(before)) = (imported, &record.operation.transport) else {
+    let Some(imported) = imported else {
+        return;
+    };
+    let Some(before) = &record.operation.transport else {
         return;
     };
     if !has_same_recipient(entry, before) {
@@ -140,12 +143,16 @@ pub(super) fn differences(before: Option<&Transport>, after: &Transport) -> Vec<
             .map(|(name, template)| (name.to_owned(), template.clone()))
             .collect()
     };
-    let (old, new) = (before.map(templates).unwrap_or_default(), templates(after));
+    let old = before.map(templates).unwrap_or_default();
+    let new = templates(after);
     let names: BTreeSet<&String> = old.keys().chain(new.keys()).collect();
     let changed = names.into_iter().filter(|name| old.get(*name) != new.get(*name));
-    members.extend(changed.map(|name| match new.contains_key(name) {
-        true => name.clone(),
-        false => format!("{name} (removed)"),
+    members.extend(changed.map(|name| {
+        if new.contains_key(name) {
+            name.clone()
+        } else {
+            format!("{name} (removed)")
+        }
     }));
     members
 }

@@ -34,7 +34,8 @@ pub(super) fn read(content: Value) -> Result<Read, RegistryError> {
     };
     let mut read = Read::default();
     for (index, entry) in entries.into_iter().enumerate() {
-        let (status, manifest) = (status_of(&entry), unwrapped(entry));
+        let status = status_of(&entry);
+        let manifest = unwrapped(entry);
         let name = manifest["name"].as_str().unwrap_or_default().to_owned();
         let item = match status.as_deref() {
             Some("deleted") => Err("the registry has deleted this entry".to_owned()),

@@ -178,11 +178,12 @@ const SEED_KINDS: usize = 8;
 /// An entry in the shape that the official registry had in May 2025. The number selects its kind.
 fn seed_entry(number: usize) -> Value {
     let package = |registry: &str, name: &str, arguments: &[&str]| {
-        let argument = |text: &&str| match text.contains(' ') {
-            true => {
+        let argument = |text: &&str| {
+            if text.contains(' ') {
                 json!({"type": "named", "name": text, "value": text, "default": text, "is_required": true})
+            } else {
+                json!({"type": "positional", "value": text, "value_hint": text, "is_required": true})
             }
-            false => json!({"type": "positional", "value": text, "value_hint": text, "is_required": true}),
         };
         json!([{
             "registry_name": registry, "name": name, "version": "0.4.6",

@@ -45,7 +45,10 @@ impl Corrections {
     ) -> Result<Self, RegistryError> {
         let mut corrections = Self::default();
         let planned = bare_transport(distribution, values, &SuppliedValues::default());
-        let (Some(current), Some(planned)) = (&server.operation.transport, planned) else {
+        let Some(current) = &server.operation.transport else {
+            return Ok(corrections);
+        };
+        let Some(planned) = planned else {
             return Ok(corrections);
         };
         for (name, value) in current.templates() {
@@ -72,7 +75,8 @@ impl Corrections {
                     && *command == program
                     && let Some(added) = args.strip_prefix(fixed.as_slice())
                 {
-                    (corrections.args, corrections.cwd) = (added.to_vec(), cwd.clone());
+                    corrections.args = added.to_vec();
+                    corrections.cwd = cwd.clone();
                     return Ok(corrections);
                 }
                 let words = shlex::try_join(fixed.iter().map(String::as_str)).unwrap_or_default();

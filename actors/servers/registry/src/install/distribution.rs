@@ -52,7 +52,8 @@ impl Distribution {
         let packages = packages
             .into_iter()
             .map(|package| one(&package.registry_type, Vec::new(), vec![package.clone()]));
-        let (mut usable, mut problems) = (Vec::<Self>::new(), Vec::new());
+        let mut usable = Vec::<Self>::new();
+        let mut problems = Vec::new();
         for found in remotes.chain(packages) {
             let note = derive::transport(&found.manifest, &SuppliedValues::default())
                 .notes
@@ -130,7 +131,7 @@ impl Distribution {
                 inputs.push(SetupInput {
                     is_required: missing.iter().any(|value| value.name == name),
                     is_secret,
-                    permission: permission.filter(|_| self.has_sandbox()),
+                    permission: if self.has_sandbox() { permission } else { None },
                     description: input.description,
                     default: input.default.filter(|default| !default.is_empty()),
                     choices: input.choices,
@@ -153,14 +154,18 @@ impl Distribution {
             match values.get(&name) {
                 // A default is plain text, so a reference takes the place of a missing value.
                 Some(value) if SecretTemplate::is_meant_by(value) => {
-                    (input.default, input.is_required, input.is_secret) = (None, Some(true), Some(true));
+                    input.default = None;
+                    input.is_required = Some(true);
+                    input.is_secret = Some(true);
                 }
                 Some(value) => input.default = Some(value.clone()),
                 None => {}
             }
         }
         let derived = derive::transport(&manifest, supplied);
-        let (mut transport, mut templates, mut missing) = (derived.transport?, Vec::new(), Vec::new());
+        let mut transport = derived.transport?;
+        let mut templates = Vec::new();
+        let mut missing = Vec::new();
         for lacking in &derived.missing {
             let template = match values.get(&lacking.name) {
                 Some(value) if SecretTemplate::is_meant_by(value) => value.clone(),
@@ -179,7 +184,8 @@ impl Distribution {
 
 /// The inputs that a user can set: each with its name, and whether it is part of a secret.
 fn inputs_of(manifest: &mut ServerJson) -> Vec<(String, bool, &mut Input)> {
-    let (mut named, mut unnamed) = (Vec::new(), 0);
+    let mut named = Vec::new();
+    let mut unnamed = 0;
     for remote in &mut manifest.remotes {
         let variables = remote
             .variables

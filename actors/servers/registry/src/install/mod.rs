@@ -317,7 +317,11 @@ impl Replacement {
         (request, entered): (&Upgrade, &Entered),
     ) -> Result<Self, RegistryError> {
         let current = &server.operation;
-        let restored = origin.previous.as_ref().filter(|_| request.undo);
+        let restored = if request.undo {
+            origin.previous.as_ref()
+        } else {
+            None
+        };
         let base = restored.unwrap_or(&origin.installed);
         let choose = |manifest, via: &str| Distribution::choose(manifest, Some(via));
         let former = choose(old, &origin.installed.via).map_err(RegistryError::NotInstallable)?;
@@ -433,10 +437,12 @@ fn bare_transport(
 }
 
 fn check_value(input: &SetupInput, value: &ClearText) -> Result<(), RegistryError> {
-    let (field, text) = (format!("values.{}", input.name), value.expose());
-    let checked = match value.is_template() {
-        true => SecretTemplate::new(text).map(drop),
-        false => SecretTemplate::check_literal(text),
+    let field = format!("values.{}", input.name);
+    let text = value.expose();
+    let checked = if value.is_template() {
+        SecretTemplate::new(text).map(drop)
+    } else {
+        SecretTemplate::check_literal(text)
     };
     checked.map_err(|source| RegistryError::Template {
         field: field.clone(),

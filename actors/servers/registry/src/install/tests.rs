@@ -244,7 +244,8 @@ fn only_an_entered_url_proposes_its_host() {
 
 #[test]
 fn added_arguments_outlast_an_upgrade_or_it_is_refused() {
-    let (old, new) = (with_recipe("1.0.0", &[]), with_recipe("2.0.0", &[]));
+    let old = with_recipe("1.0.0", &[]);
+    let new = with_recipe("2.0.0", &[]);
     let mut installed = install(&old, json!({ "args": ["--key=${secret:key}"] })).unwrap();
     args_of(&mut installed).push("--read-only".to_owned());
     let mut upgraded = upgrade(&installed, &new, json!({})).unwrap().installation;

@@ -117,7 +117,8 @@ fn lists_are_filtered_sorted_and_paged() {
     assert_eq!(names(&list(json!({"sort": "latency"}))), ["c", "a", "b", "d"]);
     assert_eq!(names(&list(json!({"sort": "-latency"}))), ["a", "c", "b", "d"]);
     assert_eq!(names(&list(json!({"sort": "status"}))), ["b", "d", "a", "c"]);
-    let (by_status, failing) = (query(json!({"sort": "status"})), BTreeSet::from(["c".to_owned()]));
+    let by_status = query(json!({"sort": "status"}));
+    let failing = BTreeSet::from(["c".to_owned()]);
     let judged = view.list_shown(
         &by_status,
         &health,

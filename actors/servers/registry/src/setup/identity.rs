@@ -34,7 +34,8 @@ impl RegistryDraft {
     pub fn rename(&mut self, old: &ServerName, new: &ServerName) -> Result<(), RegistryError> {
         let mut record = ServerRecord::clone(self.state.get(old)?);
         self.check_rename(&record)?;
-        let (description, former_manifest) = (self.description(old), record.manifest_name().to_owned());
+        let description = self.description(old);
+        let former_manifest = record.manifest_name().to_owned();
         let mut removal = self.state.remove(old, clock::now())?;
         if former_manifest == format!("{LOCAL_NAMESPACE}{old}") {
             let [from, to] = [old, new].map(|name| local_manifest(name, None, None));
@@ -47,7 +48,8 @@ impl RegistryDraft {
             }
         } else {
             // The manifest stays published.
-            (removal.remembers, removal.forgets) = (Vec::new(), Vec::new());
+            removal.remembers = Vec::new();
+            removal.forgets = Vec::new();
         }
         for part in self
             .kept
@@ -81,7 +83,9 @@ impl RegistryDraft {
             .filter(|secret| !unshared.contains(secret))
             .cloned()
             .collect();
-        (record.name, record.operation, record.own_secrets) = (new.clone(), operation, own_secrets);
+        record.name = new.clone();
+        record.operation = operation;
+        record.own_secrets = own_secrets;
         let mut change = updated(record, clock::now());
         change.forgets.extend(forgotten);
         self.take(new.as_str(), change)?;

@@ -549,10 +549,8 @@ async fn a_change_that_is_about_something_else_leaves_the_document_of_another_no
         .unwrap();
     let documents = Documents::new(&bed.store);
     let pets = name("pets");
-    let (own, foreign) = (
-        Documents::digest("openapi: 3.0.3"),
-        Documents::digest("openapi: 3.1.0"),
-    );
+    let own = Documents::digest("openapi: 3.0.3");
+    let foreign = Documents::digest("openapi: 3.1.0");
     // Another node is writing a document, to which an entry will refer.
     documents.put(&pets, "openapi: 3.1.0").await.unwrap();
     let disabled = patch(json!({ "enabled": false }));

@@ -206,9 +206,10 @@ impl Walk {
             }
             self.generation = Some(current.generation);
         }
-        let (record, bound) = match from_end {
-            true => (self.records.next_back()?, &mut self.to),
-            false => (self.records.next()?, &mut self.from),
+        let (record, bound) = if from_end {
+            (self.records.next_back()?, &mut self.to)
+        } else {
+            (self.records.next()?, &mut self.from)
         };
         if let Ok((key, _)) = &record {
             *bound = Bound::Excluded(key.clone());

@@ -83,7 +83,8 @@ impl Store {
     /// When the disk has no room for a copy of the records, or one of them cannot be read. The store stays usable.
     pub async fn compact(&self) -> Result<Compacted, StoreError> {
         let waiting = Arc::new(());
-        let (store, caller) = (self.clone(), Arc::downgrade(&waiting));
+        let store = self.clone();
+        let caller = Arc::downgrade(&waiting);
         let work = move || {
             store.compact_while(&|| {
                 if caller.strong_count() == 0 {
@@ -99,7 +100,8 @@ impl Store {
 
     pub(crate) fn compact_while(&self, go_on: GoOn<'_>) -> Result<Compacted, StoreError> {
         let _alone = self.inner.compacting.lock();
-        let (live, folder) = (&self.inner.live, self.folder());
+        let live = &self.inner.live;
+        let folder = self.folder();
         clean_up(folder)?;
         go_on()?;
         let bytes_before = live.bytes_on_disk();

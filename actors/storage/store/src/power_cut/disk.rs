@@ -193,7 +193,8 @@ impl Disk {
             Change::Rename { from, to } => self.renamed.push(Naming::Move(from.clone(), to.clone())),
             Change::Unlink { name } => self.renamed.push(Naming::Remove(name.clone())),
             Change::Write { inode, offset, data } => {
-                let (offset, data) = (*offset, data.clone());
+                let offset = *offset;
+                let data = data.clone();
                 edited(inode, Edit::Write { offset, data }, self);
             }
             Change::Truncate { inode, bytes } => edited(inode, Edit::Truncate { bytes: *bytes }, self),
@@ -229,7 +230,8 @@ impl Disk {
     pub(super) fn cut_power(&self, folder: &Path, next: Option<&Change>, random: &mut fastrand::Rng) {
         let written = match next {
             Some(Change::Write { inode, offset, data }) => self.by_inode.get(inode).map(|number| {
-                let (offset, data) = (*offset, data.clone());
+                let offset = *offset;
+                let data = data.clone();
                 (*number, Arc::new(Edit::Write { offset, data }))
             }),
             _ => None,
@@ -278,14 +280,16 @@ impl Contents {
         let since: Vec<Arc<Edit>> = self.since.iter().cloned().chain(under_way).collect();
         // A truncation is one step of the filesystem: what is left is from before or from after it.
         let is_truncation = |edit: &Arc<Edit>| matches!(**edit, Edit::Truncate { .. });
-        let edits = match since.iter().any(is_truncation) {
-            true => random.usize(..=since.len()),
-            false => since.len(),
+        let edits = if since.iter().any(is_truncation) {
+            random.usize(..=since.len())
+        } else {
+            since.len()
         };
         let since = &since[..edits];
         // How many edits of each page count; sometimes as many of all, so that nothing or everything is left too.
         let same = random.usize(..=edits);
-        let (is_even, mut kept) = (random.u8(..4) == 0, HashMap::new());
+        let is_even = random.u8(..4) == 0;
+        let mut kept = HashMap::new();
         let mut content = self.synced.clone();
         let mut sizes = vec![content.len()];
         for (number, edit) in since.iter().enumerate() {

@@ -65,11 +65,9 @@ impl Recording {
         const WITHIN: Duration = Duration::from_secs(120);
         let before = Disk::read(folder);
         let tools = tempfile::tempdir().unwrap();
-        let (library, record, output) = (
-            recorder(tools.path()),
-            folder.with_extension("record"),
-            folder.with_extension("output"),
-        );
+        let library = recorder(tools.path());
+        let record = folder.with_extension("record");
+        let output = folder.with_extension("output");
         let written = File::create(&output).unwrap();
         let inode = written.metadata().unwrap().ino();
         let mut child = Command::new(std::env::current_exe().unwrap())
@@ -143,7 +141,8 @@ impl Recording {
 
 /// Compiles the library that records.
 fn recorder(folder: &Path) -> PathBuf {
-    let (source, library) = (folder.join("record.c"), folder.join("record.so"));
+    let source = folder.join("record.c");
+    let library = folder.join("record.so");
     fs::write(&source, include_str!("record.c")).unwrap();
     let compiled = Command::new("cc")
         .args(["-shared", "-fPIC", "-O1", "-o"])

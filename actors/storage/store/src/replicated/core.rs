@@ -294,7 +294,8 @@ impl ReplicatedCore {
         let spare = self.spare();
         let mut bulk = BulkSync::default();
         loop {
-            let (mut removals, mut bytes) = (Vec::new(), 0);
+            let mut removals = Vec::new();
+            let mut bytes = 0;
             for record in spare.range(Bound::Unbounded, Bound::Unbounded) {
                 let (key, record) = record.map_err(|error| self.failed(&error))?;
                 bytes += key.len() + record.len();
@@ -401,7 +402,8 @@ impl<'a> Applying<'a> {
     fn conflict(&self, guards: &[RecordGuard]) -> Result<Option<Conflict>, EngineError> {
         for RecordGuard { tree, key, expected } in guards {
             if self.record(tree, key)?.as_deref().map(RecordVersion::of) != *expected {
-                let (tree, key) = (tree.clone(), key.clone());
+                let tree = tree.clone();
+                let key = key.clone();
                 return Ok(Some(Conflict { tree, key }));
             }
         }

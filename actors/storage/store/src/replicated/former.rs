@@ -43,8 +43,10 @@ impl Store {
         let mut moved = 0;
         let mut last: Bound<Vec<u8>> = Bound::Unbounded;
         loop {
-            let (mut batch, mut removals) = (RecordBatch::default(), Vec::new());
-            let (mut bytes, mut is_end) = (0, true);
+            let mut batch = RecordBatch::default();
+            let mut removals = Vec::new();
+            let mut bytes = 0;
+            let mut is_end = true;
             for record in raw.range(last.clone(), Bound::Unbounded) {
                 let (key, record) = record.map_err(|error| StoreError::engine(self.folder(), &error))?;
                 if let Some(change) = self.former_change(name, &key, record)? {

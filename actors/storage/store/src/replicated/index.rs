@@ -118,7 +118,8 @@ impl Indexer {
         let records = core.range(self.tree, Bound::Unbounded, Bound::Unbounded);
         let entries =
             records.map(|record| record.map(|(key, record)| self.entries(&raw_key(self.tree, key), &record)));
-        let (raw, mut batch) = (core.raw(), Vec::new());
+        let raw = core.raw();
+        let mut batch = Vec::new();
         let failed = |error: EngineError| core.failed(&error);
         for changes in removals.chain(entries) {
             batch.extend(changes.map_err(failed)?);
@@ -152,7 +153,8 @@ pub struct Index<V> {
 
 impl<V: Serialize + DeserializeOwned + 'static> Index<V> {
     pub(super) fn open(store: Store, records: Codec<V>, keys: IndexKeys<V>) -> Result<Self, StoreError> {
-        let (tree, entries) = (records.tree(), records.clone().in_tree(OWN_TREE));
+        let tree = records.tree();
+        let entries = records.clone().in_tree(OWN_TREE);
         let indexer = Indexer {
             tree,
             keys: Box::new(move |key, record| Some(keys(&records.decode(key, record).ok()?))),
@@ -193,7 +195,8 @@ impl<V: Serialize + DeserializeOwned + 'static> Index<V> {
         &self,
         prefix: &str,
     ) -> impl DoubleEndedIterator<Item = Result<(Vec<u8>, Vec<u8>), StoreError>> + use<'_, V> {
-        let (core, prefix) = (self.store.core(), self.indexer.prefix() + prefix);
+        let core = self.store.core();
+        let prefix = self.indexer.prefix() + prefix;
         let to = end_of_prefix(&prefix);
         let entries = core.range(OWN_TREE, Bound::Included(prefix.into()), to);
         entries.map(move |entry| entry.map_err(|error| core.failed(&error)))
@@ -224,10 +227,8 @@ mod tests {
 
     /// Applies an entry that paints things, or removes those without a colour.
     fn paint(store: &Store, entry: u8, changes: &[(&str, &str)]) {
-        let (things, mut batch) = (
-            store.replicated::<Thing>("things", 1, LifeCycle::TEST),
-            RecordBatch::default(),
-        );
+        let things = store.replicated::<Thing>("things", 1, LifeCycle::TEST);
+        let mut batch = RecordBatch::default();
         for &(name, colour) in changes {
             match colour {
                 "" => things.remove_into(&mut batch, name),

@@ -28,7 +28,8 @@ impl LooseRecord {
             key: key.as_bytes(),
         };
         let opened = envelope::open(place, &record.0).ok()?;
-        let (schema, value) = (opened.schema, serde_json::from_slice(opened.payload).ok()?);
+        let schema = opened.schema;
+        let value = serde_json::from_slice(opened.payload).ok()?;
         Some(Self {
             tree,
             key,
@@ -51,7 +52,8 @@ impl LooseRecord {
     }
 
     fn change(&self, record: Option<RecordBytes>) -> RecordChange {
-        let (tree, key) = (self.tree.clone(), self.key.clone());
+        let tree = self.tree.clone();
+        let key = self.key.clone();
         RecordChange { tree, key, record }
     }
 }

@@ -28,10 +28,7 @@ pub(super) fn apply(raw: &dyn Tree, changes: Vec<RawChange>) -> Result<(), Engin
     for step in steps {
         raw.apply(step)?;
     }
-    match is_divided {
-        true => remove_record(raw),
-        false => Ok(()),
-    }
+    if is_divided { remove_record(raw) } else { Ok(()) }
 }
 
 /// Completes the changes that a crash has interrupted.

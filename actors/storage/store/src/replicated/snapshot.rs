@@ -197,7 +197,7 @@ impl ReplicatedSnapshot {
                 }
             };
             let is_own = split_raw_key(&key).is_none_or(|(tree, _)| tree == OWN_TREE);
-            if let Some(record) = record.filter(|_| !is_own) {
+            if !is_own && let Some(record) = record {
                 chunk.push(&key, &record);
             }
             beheld.read = Some(key);

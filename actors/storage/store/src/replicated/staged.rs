@@ -105,7 +105,8 @@ impl Store {
             return self.write_entry(batch, deadline).await;
         }
         let write = |batch| self.write_entry(batch, Deadline::within(WRITE_WITHIN));
-        let (tree, mut last) = (staged_tree(self), RecordBatch::default());
+        let tree = staged_tree(self);
+        let mut last = RecordBatch::default();
         let changes = batch.changes.into_iter();
         let changes = changes.map(|change| {
             (
@@ -121,7 +122,8 @@ impl Store {
         for pieces in pieces.chunks(2) {
             let mut entry = RecordBatch::default();
             for (number, piece) in pieces {
-                let (key, piece) = (number.to_string(), String::from_utf8_lossy(piece).into_owned());
+                let key = number.to_string();
+                let piece = String::from_utf8_lossy(piece).into_owned();
                 tree.put_into(&mut entry, &key, &piece)?;
                 tree.guard_into(&mut last, &key, tree.version_of(&key, &piece));
             }

@@ -405,9 +405,11 @@ async fn a_batch_with_a_key_that_no_record_can_have_is_refused_in_changes_and_in
     let folder = tempfile::tempdir().unwrap();
     let store = Store::open(folder.path()).unwrap();
     let numbers = store.replicated::<u64>("numbers", 1, LifeCycle::TEST);
-    let (longest, too_long) = ("k".repeat(KEY_BYTES_MAX), "k".repeat(KEY_BYTES_MAX + 1));
+    let longest = "k".repeat(KEY_BYTES_MAX);
+    let too_long = "k".repeat(KEY_BYTES_MAX + 1);
     for (key, is_possible) in [(longest, true), (too_long, false)] {
-        let (mut guarded, mut removal) = (put(&numbers, "a", 1), RecordBatch::default());
+        let mut guarded = put(&numbers, "a", 1);
+        let mut removal = RecordBatch::default();
         numbers.guard_into(&mut guarded, &key, None);
         numbers.remove_into(&mut removal, &key);
         for batch in [guarded, removal] {

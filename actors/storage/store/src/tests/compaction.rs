@@ -20,9 +20,12 @@ fn is_in_files(folder: &Path, words: &str) -> bool {
     fs::read_dir(folder)
         .unwrap()
         .map(|entry| entry.unwrap().path())
-        .any(|path| match path.is_dir() {
-            true => is_in_files(&path, words),
-            false => String::from_utf8_lossy(&fs::read(&path).unwrap()).contains(words),
+        .any(|path| {
+            if path.is_dir() {
+                is_in_files(&path, words)
+            } else {
+                String::from_utf8_lossy(&fs::read(&path).unwrap()).contains(words)
+            }
         })
 }
 
@@ -66,7 +69,8 @@ async fn removed_and_replaced_records_are_in_no_file_and_their_space_returns() {
             texts(&store).remove(&format!("{n:03}")).await.unwrap();
         }
         fill(&store, 2, "other").await;
-        let (records, report) = (all(&store), store.verify().unwrap());
+        let records = all(&store);
+        let report = store.verify().unwrap();
         assert!(is_in_files(folder.path(), MARK));
 
         let compacted = store.compact().await.unwrap();
@@ -204,9 +208,12 @@ async fn a_disk_that_fills_at_any_step_leaves_the_store_usable() {
             .unwrap();
         let records = all(&store);
         let steps = Cell::new(0);
-        let outcome = store.compact_while(&|| match steps.replace(steps.get() + 1) < failures {
-            true => Ok(()),
-            false => Err(full.clone()),
+        let outcome = store.compact_while(&|| {
+            if steps.replace(steps.get() + 1) < failures {
+                Ok(())
+            } else {
+                Err(full.clone())
+            }
         });
         assert!(all(&store) == records && !has_leftovers(folder.path()));
         let Err(error) = outcome else { break };

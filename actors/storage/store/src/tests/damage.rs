@@ -170,7 +170,8 @@ async fn an_emptied_database_is_not_taken_for_a_new_one() {
 
 #[tokio::test]
 async fn the_database_of_another_folder_is_refused() {
-    let (one, other) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
+    let one = tempfile::tempdir().unwrap();
+    let other = tempfile::tempdir().unwrap();
     filled(one.path()).await;
     filled(other.path()).await;
     fs::remove_dir_all(one.path().join("store")).unwrap();
@@ -181,7 +182,8 @@ async fn the_database_of_another_folder_is_refused() {
 
 #[tokio::test]
 async fn an_earlier_state_of_the_database_is_noticed() {
-    let (folder, backup) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
+    let folder = tempfile::tempdir().unwrap();
+    let backup = tempfile::tempdir().unwrap();
     filled(folder.path()).await;
     copy_folder(&folder.path().join("store"), backup.path());
     filled(folder.path()).await;
@@ -240,7 +242,9 @@ async fn no_flipped_bit_loses_a_record_silently() {
         content.iter().rposition(|byte| *byte != 0).unwrap() + 1
     };
     let mut random = fastrand::Rng::with_seed(7);
-    let (mut refused, mut noticed, mut harmless) = (0, 0, 0);
+    let mut refused = 0;
+    let mut noticed = 0;
+    let mut harmless = 0;
     let untouched = tempfile::tempdir().unwrap();
     copy_folder(original.path(), untouched.path());
     assert_eq!(

@@ -176,7 +176,8 @@ fn survive_kills(writer: &str, kills: u32, lives_us_max: u64) -> u32 {
     let folder = tempfile::tempdir().unwrap();
     let mut random = fastrand::Rng::with_seed(SEED);
     let mut acknowledged = [0_u64; LANES as usize];
-    let (mut kills_while_writing, mut kills_while_compacting) = (0, 0);
+    let mut kills_while_writing = 0;
+    let mut kills_while_compacting = 0;
     for round in 0..kills {
         let before = acknowledged;
         // One in four dies at some moment of its start (recovery included), the others while they write.

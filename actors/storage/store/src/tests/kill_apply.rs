@@ -103,7 +103,8 @@ fn applied_records_and_position_agree_after_kills() {
     let kills = kill::kills_wanted(20);
     let folder = tempfile::tempdir().unwrap();
     let mut random = fastrand::Rng::with_seed(20_261_122);
-    let (mut last, mut went_back) = (0, 0);
+    let mut last = 0;
+    let mut went_back = 0;
     for _ in 0..kills {
         let mut child = Command::new(std::env::current_exe().unwrap())
             .args([

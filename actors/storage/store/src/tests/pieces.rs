@@ -137,12 +137,14 @@ async fn readers_see_whole_writes() {
     let written = std::sync::atomic::AtomicBool::new(false);
     std::thread::scope(|scope| {
         for scans in [false, true] {
-            let (texts, written) = (&texts, &written);
+            let texts = &texts;
+            let written = &written;
             scope.spawn(move || {
                 while !written.load(std::sync::atomic::Ordering::Acquire) {
-                    let found = match scans {
-                        true => texts.scan_prefix("").next().unwrap().unwrap().1,
-                        false => texts.get("key").unwrap().unwrap(),
+                    let found = if scans {
+                        texts.scan_prefix("").next().unwrap().unwrap().1
+                    } else {
+                        texts.get("key").unwrap().unwrap()
                     };
                     let write: usize = found.split(':').next().unwrap().parse().unwrap();
                     assert_eq!(found, value(write), "a mixture of two writes");
@@ -222,7 +224,8 @@ fn former_database(folder: &Path, records: impl IntoIterator<Item = (String, Vec
 async fn a_database_with_large_segments_is_opened_as_it_is_and_keeps_records_whole() {
     let folder = tempfile::tempdir().unwrap();
     let sealed = |n: usize| {
-        let (key, value) = (n.to_string(), serde_json::to_vec(&text(n, n * 900)).unwrap());
+        let key = n.to_string();
+        let value = serde_json::to_vec(&text(n, n * 900)).unwrap();
         let place = envelope::RecordAddress {
             tree: "texts",
             key: key.as_bytes(),
@@ -262,7 +265,8 @@ async fn a_database_without_settings_is_refused_and_left_as_it_is() {
     for settings in [None, Some("segment_size: 1024\n"), Some("")] {
         let folder = tempfile::tempdir().unwrap();
         texts(folder.path()).put("a", &text(1, 50_000)).await.unwrap();
-        let (path, database) = (folder.path().join("store/conf"), folder.path().join("store/db"));
+        let path = folder.path().join("store/conf");
+        let database = folder.path().join("store/db");
         let whole = fs::read(&path).unwrap();
         let before = fs::read(&database).unwrap();
         fs::remove_file(&path).unwrap();

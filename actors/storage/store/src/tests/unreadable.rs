@@ -61,7 +61,8 @@ fn places(records: &[UnreadableRecord]) -> Vec<(TreeScope, &str, &str)> {
 async fn an_unreadable_record_is_skipped_and_named() {
     let bed = bed().await;
     assert_eq!(bed.store.unreadable_records().unwrap(), []);
-    let (locals, shared) = (bed.local.scan_prefix(""), bed.replicated.scan_prefix(""));
+    let locals = bed.local.scan_prefix("");
+    let shared = bed.replicated.scan_prefix("");
     let readable = vec![("a".to_owned(), 7)];
     assert_eq!(locals.collect::<Result<Vec<_>, _>>().unwrap(), readable);
     assert_eq!(shared.collect::<Result<Vec<_>, _>>().unwrap(), readable);
@@ -72,7 +73,8 @@ async fn an_unreadable_record_is_skipped_and_named() {
     assert_eq!((bed.local.len().unwrap(), bed.replicated.len().unwrap()), (3, 3));
 
     let unreadable = bed.store.unreadable_records().unwrap();
-    let (shared, local) = (TreeScope::Replicated, TreeScope::Local);
+    let shared = TreeScope::Replicated;
+    let local = TreeScope::Local;
     let expected = [
         (shared, "shared", "b"),
         (shared, "shared", "c"),

@@ -61,7 +61,8 @@ impl LocalActor {
     ) -> impl Fn() -> BoxFuture<'static, Result<usize, ActorError>> + Clone + Send + 'static {
         let mailbox = self.mailbox.clone();
         move || {
-            let (mailbox, request) = (mailbox.clone(), request.clone());
+            let mailbox = mailbox.clone();
+            let request = request.clone();
             Box::pin(async move {
                 let question = |reply| EchoMessage::Echo(request, reply);
                 let answer = mailbox.ask(question, Deadline::within(REQUEST_TIMEOUT)).await?;

@@ -200,7 +200,8 @@ impl RequestTimes {
             let time = percentile(&mut self.each, per_mille);
             time.map_or(f64::NAN, |time| time.as_secs_f64() * 1e6)
         };
-        let (p50_us, p99_us) = (at_us(500), at_us(990));
+        let p50_us = at_us(500);
+        let p99_us = at_us(990);
         Round {
             asks_per_s: self.each.len() as f64 / self.elapsed.as_secs_f64(),
             p50_us,

@@ -83,7 +83,8 @@ pub struct NodePair {
 
 impl NodePair {
     pub async fn start(folder: &Path) -> Result<Self, ActorError> {
-        let (from, to) = (NodeId::from_ulid(Ulid(1)), NodeId::from_ulid(Ulid(2)));
+        let from = NodeId::from_ulid(Ulid(1));
+        let to = NodeId::from_ulid(Ulid(2));
         let founder = ClusterIdentity::create(&folder.join("one"), from)?;
         let one = LinkedNode::start(Arc::clone(&founder)).await?;
         one.links.enrol_with(Arc::new(AdmitAll));
@@ -120,9 +121,11 @@ impl NodePair {
         &self,
         request: Bytes,
     ) -> impl Fn() -> BoxFuture<'static, Result<usize, ActorError>> + Clone + Send + 'static {
-        let (links, to) = (self.one.links.clone(), self.to);
+        let links = self.one.links.clone();
+        let to = self.to;
         move || {
-            let (links, request) = (links.clone(), request.clone());
+            let links = links.clone();
+            let request = request.clone();
             Box::pin(async move {
                 let deadline = Deadline::within(REQUEST_TIMEOUT);
                 let answer = links.ask(to, Service::Bench, request, deadline).await?;
@@ -137,7 +140,8 @@ impl NodePair {
         let mut bulk = JoinSet::new();
         let ask_large = self.asker(Bytes::from(vec![7; BULK_BYTES]));
         for _ in 0..BULK_REQUESTS {
-            let (ask_large, is_over) = (ask_large.clone(), Arc::clone(&is_over));
+            let ask_large = ask_large.clone();
+            let is_over = Arc::clone(&is_over);
             bulk.spawn(async move {
                 while !is_over.load(Ordering::Relaxed) {
                     ask_large().await?;

@@ -52,7 +52,8 @@ fn failed(error: impl std::fmt::Display) -> ActorError {
 }
 
 async fn node(name: &str, port: u16) -> Result<ActorRef<NodeServerMessage>, ActorError> {
-    let (name, host) = (name.to_owned(), "127.0.0.1".to_owned());
+    let name = name.to_owned();
+    let host = "127.0.0.1".to_owned();
     let mode = Some(NodeConnectionMode::Isolated);
     let server = NodeServer::new(port, "cookie".to_owned(), name, host, None, mode)
         .with_listen_addr(IpAddr::V4(Ipv4Addr::LOCALHOST));
@@ -62,7 +63,8 @@ async fn node(name: &str, port: u16) -> Result<ActorRef<NodeServerMessage>, Acto
 impl RactorNodes {
     pub async fn start() -> Result<Self, ActorError> {
         let (echo, _) = Actor::spawn(None, Echo, ()).await.map_err(failed)?;
-        let (port_one, port_two) = (free_address()?.port(), free_address()?.port());
+        let port_one = free_address()?.port();
+        let port_two = free_address()?.port();
         let one = node("one", port_one).await?;
         let two = node("two", port_two).await?;
         let address = SocketAddr::from((Ipv4Addr::LOCALHOST, port_two));
@@ -82,7 +84,8 @@ impl RactorNodes {
     ) -> impl Fn() -> BoxFuture<'static, Result<usize, ActorError>> + Clone + Send + 'static {
         let echo = self.echo.clone();
         move || {
-            let (echo, request) = (echo.clone(), request.clone());
+            let echo = echo.clone();
+            let request = request.clone();
             Box::pin(async move {
                 let ask = |reply| EchoMessage::Echo(request, reply);
                 match echo.call(ask, Some(REQUEST_TIMEOUT)).await? {

@@ -24,7 +24,8 @@ async fn connected() -> std::io::Result<(TcpStream, TcpStream)> {
     let listener = TcpListener::bind(("127.0.0.1", 0)).await?;
     let address = listener.local_addr()?;
     let (near, far) = tokio::join!(TcpStream::connect(address), listener.accept());
-    let (near, (far, _)) = (near?, far?);
+    let near = near?;
+    let (far, _) = far?;
     near.set_nodelay(true)?;
     far.set_nodelay(true)?;
     Ok((near, far))
@@ -120,10 +121,13 @@ impl MinimalRpc {
         &self,
         request: Bytes,
     ) -> impl Fn() -> BoxFuture<'static, Result<usize, ActorError>> + Clone + Send + 'static {
-        let (outgoing, pending) = (self.outgoing.clone(), Arc::clone(&self.pending));
+        let outgoing = self.outgoing.clone();
+        let pending = Arc::clone(&self.pending);
         let last_number = Arc::clone(&self.last_number);
         move || {
-            let (outgoing, pending, request) = (outgoing.clone(), Arc::clone(&pending), request.clone());
+            let outgoing = outgoing.clone();
+            let pending = Arc::clone(&pending);
+            let request = request.clone();
             let number = last_number.fetch_add(1, Ordering::Relaxed);
             Box::pin(async move {
                 let (sender, answer) = oneshot::channel();

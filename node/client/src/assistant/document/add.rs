@@ -49,7 +49,8 @@ pub(super) async fn run(client: &Client, args: &AddArgs, output: Output) -> Resu
         // The upload reports the error.
         listed => listed.unwrap_or_default(),
     };
-    let (mut added, mut failures) = (Vec::<Document>::new(), Failures::new());
+    let mut added = Vec::<Document>::new();
+    let mut failures = Failures::new();
     // Not the names of the documents: for known bytes, the node returns the document that has them.
     let mut names = Vec::new();
     for (file, path) in files_of(args, &known, &mut failures, output) {
@@ -132,9 +133,10 @@ fn files_of(
     for given in &args.files {
         if !given.is_dir() {
             // With a new path, the next sync of the collection would remove the file.
-            let path = match args.replace {
-                true => replaced_path(given, known),
-                false => Ok(None),
+            let path = if args.replace {
+                replaced_path(given, known)
+            } else {
+                Ok(None)
             };
             match path {
                 Ok(path) => files.push((given.clone(), path)),

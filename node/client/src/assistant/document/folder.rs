@@ -40,7 +40,8 @@ impl File {
     /// SHA-256 in hexadecimal. Fails if the file has changed since it was listed.
     pub fn checksum(&self) -> io::Result<String> {
         let mut source = fs::File::open(&self.location)?;
-        let (mut hash, mut buffer) = (Sha256::new(), vec![0; 64 * 1024]);
+        let mut hash = Sha256::new();
+        let mut buffer = vec![0; 64 * 1024];
         loop {
             match source.read(&mut buffer)? {
                 0 => break,

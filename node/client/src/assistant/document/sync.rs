@@ -89,7 +89,8 @@ impl Mirror<'_> {
     /// node is away.
     async fn watch(&mut self, mut folder: Folder) -> CliError {
         // What was printed last, so that nothing is repeated.
-        let (mut left_out, mut trouble) = (None, None::<String>);
+        let mut left_out = None;
+        let mut trouble = None::<String>;
         let mut outcome = self.sync(&folder).await;
         loop {
             match outcome {
@@ -103,7 +104,8 @@ impl Mirror<'_> {
                     if is_news && let Err(error) = self.print(&report, &folder) {
                         return error;
                     }
-                    (left_out, trouble) = (now, None);
+                    left_out = now;
+                    trouble = None;
                     self.is_first = false;
                 }
                 Err(error) => {
@@ -145,7 +147,8 @@ impl Mirror<'_> {
     }
 
     async fn sync(&mut self, folder: &Folder) -> Result<Report, CliError> {
-        let (mut documents, mut known) = (BTreeMap::new(), Checksums::new());
+        let mut documents = BTreeMap::new();
+        let mut known = Checksums::new();
         let names: BTreeSet<&str> = folder
             .files
             .keys()
@@ -239,7 +242,9 @@ impl Mirror<'_> {
         let retried = plan.unchanged.iter().filter(is_retried);
         let mut uploads = Vec::new();
         for path in plan.add.iter().chain(&plan.replace).chain(retried) {
-            let (client, path, file) = (self.client, path.clone(), &folder.files[path]);
+            let client = self.client;
+            let file = &folder.files[path];
+            let path = path.clone();
             let options = [
                 ("collection", self.args.collection.clone()),
                 ("path", path.clone()),
@@ -356,7 +361,8 @@ impl Mirror<'_> {
 
     fn print(&self, report: &Report, folder: &Folder) -> Result<(), CliError> {
         let Report { plan, failures } = report;
-        let (mut skipped, mut failed) = (Vec::new(), Vec::new());
+        let mut skipped = Vec::new();
+        let mut failed = Vec::new();
         for (file, reason) in &folder.skipped {
             self.output.note(&format!("skipped {file} ({reason})"));
             skipped.push(json!({ "file": file, "reason": reason }));
@@ -368,7 +374,8 @@ impl Mirror<'_> {
         if self.args.dry_run {
             self.output.note("dry run, nothing is changed:");
         }
-        let (mut text, mut counts) = (String::new(), String::new());
+        let mut text = String::new();
+        let mut counts = String::new();
         for (verb, paths) in [
             ("added", &plan.add),
             ("replaced", &plan.replace),

@@ -90,7 +90,10 @@ pub(super) fn similar_in_words(similar: SimilarPictures) -> String {
 pub(super) fn one_in_words(shown: &Value) -> String {
     let document = serde_json::from_value::<Document>(shown["document"].clone());
     let passages = serde_json::from_value::<PassageList>(json!({ "passages": shown["passages"] }));
-    let (Ok(document), Ok(list)) = (document, passages) else {
+    let Ok(document) = document else {
+        return format!("{shown:#}");
+    };
+    let Ok(list) = passages else {
         return format!("{shown:#}");
     };
     let encoding = document.encoding.iter().map(|name| format!("Encoding: {name}"));

@@ -110,7 +110,8 @@ impl ConnectCommand {
 
 /// The command line of an entry, in any style.
 fn words(entry: &Value) -> Vec<&str> {
-    let (command, arguments) = (&entry["command"], &entry["args"]);
+    let command = &entry["command"];
+    let arguments = &entry["args"];
     let lists = [command, arguments]
         .into_iter()
         .filter_map(Value::as_array)

@@ -201,7 +201,10 @@ async fn add(target: &Target, args: &AddArgs, output: Output) -> Result<ExitCode
     }
     let written = file.put(&command, &name);
     let unused_key = if written.is_ok() { old_key } else { own_key };
-    if let Some(id) = unused_key.filter(|_| old_key != own_key && !args.edit.dry_run) {
+    if old_key != own_key
+        && !args.edit.dry_run
+        && let Some(id) = unused_key
+    {
         client_key::revoke(target, id, output).await;
     }
     let change = written?;
@@ -242,7 +245,8 @@ async fn key_for(
     existing: Option<&Value>,
     output: Output,
 ) -> Result<Option<KeyId>, CliError> {
-    let (client, old_key) = (args.client.name(), existing.and_then(entry::own_key));
+    let client = args.client.name();
+    let old_key = existing.and_then(entry::own_key);
     let reason = match old_key {
         Some(id) if !client_key::is_lost(target, id).await => return Ok(old_key),
         _ if existing.is_some_and(|entry| !entry::starts_troupe(entry)) => return Ok(None), // the write fails

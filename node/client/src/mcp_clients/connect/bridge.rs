@@ -200,7 +200,11 @@ impl Bridge {
 
     /// Sends a line in the session, which is created again if the node no longer knows it.
     async fn post_in_session(&self, line: &Line) -> Result<Response, String> {
-        let session = self.sessions.current().filter(|_| line.version.is_none());
+        let session = if line.version.is_none() {
+            self.sessions.current()
+        } else {
+            None
+        };
         let response = self.post(line, session.as_deref()).await?;
         match session {
             Some(forgotten) if response.status() == StatusCode::NOT_FOUND => {
@@ -219,7 +223,10 @@ impl Bridge {
             .sessions
             .current()
             .is_some_and(|current| Arc::ptr_eq(&current, forgotten));
-        let Some((initialize, initialized)) = self.sessions.beginning().filter(|_| !is_renewed) else {
+        if is_renewed {
+            return Ok(());
+        }
+        let Some((initialize, initialized)) = self.sessions.beginning() else {
             return Ok(());
         };
         self.initialize(&initialize, false).await?;
@@ -314,9 +321,10 @@ impl Bridge {
             self.turn.fetch_add(1, Ordering::Relaxed);
         }
         let NoConnection { reason, is_lasting } = NoConnection::of(&way.url, error);
-        match is_lasting && self.nodes() == 1 {
-            true => DeliveryError::Failed(reason),
-            false => DeliveryError::NotSent(reason),
+        if is_lasting && self.nodes() == 1 {
+            DeliveryError::Failed(reason)
+        } else {
+            DeliveryError::NotSent(reason)
         }
     }
 

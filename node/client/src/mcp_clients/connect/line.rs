@@ -33,10 +33,13 @@ impl Line {
         let message = Message::parse(bytes)
             .map_err(|error| edit::error_response(error.id(), error.code(), &error.to_string(), None))?;
         let meta = message.params.and_then(|params| edit::member(params, "_meta"));
-        let cancelled = message
-            .params
-            .filter(|_| message.method() == method::NOTIFICATION_CANCELLED)
-            .and_then(|params| edit::member(params, "requestId"));
+        let cancelled = if message.method() == method::NOTIFICATION_CANCELLED {
+            message
+                .params
+                .and_then(|params| edit::member(params, "requestId"))
+        } else {
+            None
+        };
         Ok(Self {
             kind: message.kind,
             id: message.id.map(|id| id.get().to_owned()),

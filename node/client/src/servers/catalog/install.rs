@@ -102,7 +102,8 @@ pub struct UpgradeArgs {
 
 pub async fn install(client: &Client, args: InstallArgs, output: Output) -> Result<ExitCode, CliError> {
     let detail: CatalogEntryDetail = typed(args.entry.detail(client).await?)?;
-    let (entry, mut values) = (&detail.entry, values_of(args.values));
+    let entry = &detail.entry;
+    let mut values = values_of(args.values);
     if entry.status == OfficialStatus::Deprecated {
         output.note(&format!(
             "warning: the catalogue marks {} {} as deprecated",
@@ -139,7 +140,8 @@ pub async fn install(client: &Client, args: InstallArgs, output: Output) -> Resu
         sandbox: args.process.sandbox.change_without(client, &args.disallow),
         idle_stop_ms: args.process.idle_stop,
     };
-    let (path, mut query) = ([ENTRIES, &entry.name, "install"], args.entry.query());
+    let path = [ENTRIES, &entry.name, "install"];
+    let mut query = args.entry.query();
     // Several catalogues can have the full name.
     query.retain(|(name, _)| *name != "catalog");
     query.push(("catalog", entry.catalog.to_string()));
@@ -171,10 +173,8 @@ async fn wait_for_tools(client: &Client, name: &str) {
 }
 
 pub async fn upgrade(client: &Client, args: UpgradeArgs, output: Output) -> Result<(), CliError> {
-    let (name, is_confirmed) = (
-        &args.name,
-        args.dry_run || args.yes || output.json || !has_terminal(),
-    );
+    let name = &args.name;
+    let is_confirmed = args.dry_run || args.yes || output.json || !has_terminal();
     let mut request = Upgrade {
         version: args.version,
         undo: args.undo,
@@ -268,15 +268,18 @@ fn ask_for<'a>(
     inputs: impl Iterator<Item = &'a SetupInput>,
     values: &mut BTreeMap<String, ClearText>,
 ) -> Result<(), CliError> {
-    for input in inputs.filter(|_| has_terminal()) {
-        if !values.contains_key(&input.name) {
-            eprintln!("{}: {}", input.name, escaped(&words::input(input)));
-            let value = match input.is_secret {
-                true => rpassword::prompt_password("value (not shown): ")
-                    .map_err(|error| CliError::Failed(error.to_string()))?,
-                false => ask::line("value: ")?,
-            };
-            values.insert(input.name.clone(), value.trim().into());
+    if has_terminal() {
+        for input in inputs {
+            if !values.contains_key(&input.name) {
+                eprintln!("{}: {}", input.name, escaped(&words::input(input)));
+                let value = if input.is_secret {
+                    rpassword::prompt_password("value (not shown): ")
+                        .map_err(|error| CliError::Failed(error.to_string()))?
+                } else {
+                    ask::line("value: ")?
+                };
+                values.insert(input.name.clone(), value.trim().into());
+            }
         }
     }
     Ok(())

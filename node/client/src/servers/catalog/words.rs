@@ -52,13 +52,15 @@ pub fn catalog(catalog: &Catalog) -> String {
 pub fn catalogs(catalogs: Vec<Catalog>) -> String {
     let mut table = Table::new(&["name", "servers", "read", "source", "error"]);
     for catalog in catalogs {
-        let (mut entries, mut read) = (catalog.entries.to_string(), ago(catalog.refreshed_at));
+        let mut entries = catalog.entries.to_string();
+        let mut read = ago(catalog.refreshed_at);
         let mut source = or_dash(catalog.url);
         if catalog.is_partial {
             entries.push_str(" (partial)");
         }
         if catalog.is_builtin {
-            (read, source) = ("-".to_owned(), "built into Troupe".to_owned());
+            read = "-".to_owned();
+            source = "built into Troupe".to_owned();
         }
         table.whole_row([
             catalog.name.to_string(),
@@ -107,7 +109,8 @@ pub fn entries(page: Page<CatalogEntry>) -> String {
             ""
         };
         let description = shortened(&format!("{mark}{}", in_one_line(&entry.description)), 70);
-        let (via, servers) = (entry.distributions.join(","), installed_as(&entry));
+        let via = entry.distributions.join(",");
+        let servers = installed_as(&entry);
         let [via, servers] = [via, servers].map(|text| or_dash(Some(text).filter(|text| !text.is_empty())));
         table.whole_row([
             entry.name,

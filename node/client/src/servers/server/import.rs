@@ -171,7 +171,8 @@ fn import_in_words(report: ImportReport, is_dry_run: bool) -> String {
     write_some(
         &mut text,
         rejected.map(|entry| {
-            let (name, reason) = (escaped(&entry.name), escaped(&entry.reason));
+            let name = escaped(&entry.name);
+            let reason = escaped(&entry.reason);
             // People count from 1.
             format!("rejected entry {} {name}: {reason}", entry.index + 1)
         }),

@@ -66,11 +66,10 @@ pub fn project_of(file: &Path) -> Option<PathBuf> {
     // Clients keep their files beside the project's files, or below a hidden folder such as `.vscode`.
     let of_client = file.ancestors().skip(1).take(2).find(|folder| is_hidden(folder));
     let project = of_client.unwrap_or(&file).parent()?;
-    match std::env::home_dir()
-        .is_some_and(|home| home == project || project.starts_with(home.join(".config")))
-    {
-        true => std::env::current_dir().ok(),
-        false => Some(project.to_owned()),
+    if std::env::home_dir().is_some_and(|home| home == project || project.starts_with(home.join(".config"))) {
+        std::env::current_dir().ok()
+    } else {
+        Some(project.to_owned())
     }
 }
 

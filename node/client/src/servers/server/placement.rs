@@ -129,7 +129,10 @@ pub async fn warn_of_left_files(
     }
     let detail = client.get(&["servers", name], &[]).await?;
     let placement = &detail["placement"];
-    let (Some(reason), Some(node)) = (placement["bound_by"].as_str(), placement["nodes"][0].as_str()) else {
+    let Some(reason) = placement["bound_by"].as_str() else {
+        return Ok(());
+    };
+    let Some(node) = placement["nodes"][0].as_str() else {
         return Ok(());
     };
     let warning = format!("warning: {name} has files on {node}: {reason}");

@@ -64,7 +64,10 @@ impl SandboxArgs {
     /// As [`Self::change`], and removes these paths and hosts.
     pub fn change_without(&self, client: &Client, disallow: &[String]) -> Option<SandboxChange> {
         let absolute = |path: &String| {
-            let home = std::env::home_dir().filter(|_| is_on_this_machine(client.base()))?;
+            let home = std::env::home_dir()?;
+            if !is_on_this_machine(client.base()) {
+                return None;
+            }
             let path = std::path::PathBuf::from(with_home(path, home.to_str()?));
             let absolute = if path.is_absolute() {
                 path

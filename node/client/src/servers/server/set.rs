@@ -161,9 +161,12 @@ impl SetArgs {
             title: self.title,
             description: self.description,
             url: self.url,
-            transport: self.sse.map(|is_sse| match is_sse {
-                true => TransportKind::Sse,
-                false => TransportKind::StreamableHttp,
+            transport: self.sse.map(|is_sse| {
+                if is_sse {
+                    TransportKind::Sse
+                } else {
+                    TransportKind::StreamableHttp
+                }
             }),
             openapi,
             headers: changed(self.headers, self.unset_headers),
@@ -210,7 +213,8 @@ pub async fn run(
     mut args: SetArgs,
     output: Output,
 ) -> Result<ExitCode, CliError> {
-    let (name, wait) = (args.name.clone(), args.wait);
+    let name = args.name.clone();
+    let wait = args.wait;
     let document = openapi_document::source(args.openapi.as_deref(), readers, output).await?;
     let grpc = args.grpc.source(readers)?;
     if args.cwd.is_none() && !args.command.is_empty() {

@@ -68,9 +68,10 @@ pub async fn show_server(
         openapi_document::with_notes(probed_in_words(&detail), &detail)
     })?;
     held_tools::note(client, Some(name), output).await;
-    Ok(match wait.require_online && !is_online {
-        true => ExitCode::FAILURE,
-        false => ExitCode::SUCCESS,
+    Ok(if wait.require_online && !is_online {
+        ExitCode::FAILURE
+    } else {
+        ExitCode::SUCCESS
     })
 }
 
@@ -141,7 +142,8 @@ pub async fn wait_for_start(
     let deadline = Instant::now() + timeout;
     let mut printer = ProgressPrinter::new(name, output);
     loop {
-        let (path, body) = (["servers", name, "probe"], json!({}));
+        let path = ["servers", name, "probe"];
+        let body = json!({});
         let checking = client.post(&path, &body);
         tokio::pin!(checking);
         let report = loop {

@@ -39,9 +39,10 @@ fn unknown_field(error: &str) -> Option<&str> {
 
 /// Names the field that is meant, or all fields.
 fn unknown_in_words(path: &str) -> String {
-    let (known, section) = match path.starts_with("items.") {
-        true => (field_names::<VirtualItem>(), " in [[items]]"),
-        false => (field_names::<VirtualDefinition>(), ""),
+    let (known, section) = if path.starts_with("items.") {
+        (field_names::<VirtualItem>(), " in [[items]]")
+    } else {
+        (field_names::<VirtualDefinition>(), "")
     };
     let name = path.rsplit('.').next().unwrap_or(path);
     match nearest(name, known.iter().copied()) {

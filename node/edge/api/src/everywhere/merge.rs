@@ -70,7 +70,8 @@ pub fn joined<T>(here: Vec<T>, others: Gathered<Page<T>>) -> Page<T> {
 
 /// Running calls, oldest first. A call that one node has forwarded to another appears once.
 pub fn calls(here: Vec<CallInFlight>, others: Gathered<Page<CallInFlight>>) -> Page<CallInFlight> {
-    let (mut page, mut first_nodes) = (joined(here, others), BTreeMap::new());
+    let mut page = joined(here, others);
+    let mut first_nodes = BTreeMap::new();
     page.items.sort_by_key(|call| (call.since, call.node));
     page.items.retain(|call| {
         let first = |id| {
@@ -264,7 +265,8 @@ mod tests {
     #[test]
     fn a_trace_over_two_nodes_is_one_tree() {
         let id = CorrelationId(7);
-        let (here, there) = (node(1), node(2));
+        let here = node(1);
+        let there = node(2);
         let asked = Trace::from_spans(id, vec![span(1, None, 100, here), span(2, Some(1), 101, here)], 0);
         let answered = Trace::from_spans(id, vec![span(3, Some(2), 102, there)], 1);
         let merged = trace(id, vec![answered, asked], vec![node(3)]).unwrap();
@@ -289,7 +291,8 @@ mod tests {
 
     #[test]
     fn a_trace_over_two_nodes_is_one_line_from_its_first_step_to_its_last() {
-        let (here, there) = (node(1), node(2));
+        let here = node(1);
+        let there = node(2);
         let elsewhere = Page::whole(vec![summary(7, 101, 5_000, there), summary(8, 200, 1, there)]);
         let merged = traces(vec![summary(7, 100, 2_000, here)], vec![(there, elsewhere)]);
         assert_eq!(merged.len(), 2);

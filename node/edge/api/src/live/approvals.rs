@@ -27,7 +27,8 @@ struct Follower {
 /// Events from now on. The first one comes at once, because the list may have changed since the client has read it.
 pub fn events(state: &ApiState, principal: &Principal) -> impl Stream<Item = Text> + Send + use<> {
     // Subscribe before the list is read, so that no change is missed.
-    let (approvals, policy) = (state.approvals.follow(), state.access.policy().changes());
+    let approvals = state.approvals.follow();
+    let policy = state.access.policy().changes();
     let follower = Follower {
         seen: listed(state, principal),
         state: state.clone(),

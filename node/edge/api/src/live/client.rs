@@ -111,10 +111,12 @@ impl Client {
         let mut changes = self.state.access.policy().changes();
         loop {
             let text = tokio::select! {
-                Ok(()) = changes.changed() => match self.may_stay() {
-                    true => continue,
-                    false => return Some((close_code::POLICY, ROLE_LOST)),
-                },
+                Ok(()) = changes.changed() => {
+                    if self.may_stay() {
+                        continue;
+                    }
+                    return Some((close_code::POLICY, ROLE_LOST));
+                }
                 () = stopping.cancelled() => return Some((close_code::AWAY, "the node is stopping")),
                 _ = ping.tick() => {
                     if self.heard.elapsed() > SILENCE_MAX {
@@ -206,7 +208,8 @@ impl Client {
     }
 
     fn events_of(&self, name: &str) -> Result<Events, String> {
-        let (state, principal) = (&self.state, &self.caller.principal);
+        let state = &self.state;
+        let principal = &self.caller.principal;
         let conversation = name.strip_prefix("conversations/");
         let topic = conversation.map_or_else(|| name.parse(), |_| Ok(LiveTopic::Conversation));
         let topic = topic.map_err(|_| {

@@ -40,7 +40,8 @@ pub async fn listen(state: &ApiState) {
         if !topics.is_empty() {
             for node in others(state).difference(&followed.clone()).copied() {
                 followed.insert(node);
-                let (state, topics) = (state.clone(), topics.join(","));
+                let state = state.clone();
+                let topics = topics.join(",");
                 following.spawn(async move {
                     if let Err(error) = follow(&state, node, &topics).await {
                         tracing::debug!(%node, error = %error.problem(), "event stream from another node ended");

@@ -151,7 +151,8 @@ fn tell_server(state: &ApiState, name: &ServerName) -> Result<(), RecvError> {
         if channel.receiver_count() == 0 {
             continue;
         }
-        let (view, health) = (state.registry.view(), state.health.view());
+        let view = state.registry.view();
+        let health = state.health.view();
         if let Some(summary) = view.summary(name.as_str(), &health, audience) {
             send(channel, || LiveEvent::Server {
                 server: Box::new(summary),
@@ -219,7 +220,8 @@ fn send(channel: &Channel, event: impl FnOnce() -> LiveEvent) {
 
 /// The events of a queue from now on, as the principal may see them.
 fn shown(channel: &Channel, state: &ApiState, principal: &Principal) -> BoxStream<'static, Text> {
-    let (state, principal) = (state.clone(), principal.clone());
+    let state = state.clone();
+    let principal = principal.clone();
     let text_for_viewer =
         move |published: Arc<Published>| match state.viewer(&principal).event(&published.event)? {
             Cow::Borrowed(_) => Some(published.text.clone()),

@@ -213,10 +213,8 @@ fn servers(figures: &mut Figures, state: &ApiState) {
 
 /// The judgement of `troupe status`. All nodes have the same warnings about calls.
 async fn warnings(figures: &mut Figures, state: &ApiState, others: &[Warning]) {
-    let (of_calls, failing) = (
-        status::call_warnings(state).await,
-        state.history.failing_servers().await,
-    );
+    let of_calls = status::call_warnings(state).await;
+    let failing = state.history.failing_servers().await;
     let by_server = figures.family(
         MetricKind::Gauge,
         "troupe_server_failing",

@@ -23,7 +23,8 @@ const ASSERTION_TYPE: &str = "urn:ietf:params:oauth:client-assertion-type:jwt-be
 /// Exchanges a code or a refresh token for tokens.
 pub async fn issue(State(state): State<ApiState>, request: Request) -> Result<Json<Value>, OauthError> {
     let form = Form::read(&state, request).await?;
-    let (parameters, client_id) = (&form.parameters, form.client_id.as_str());
+    let parameters = &form.parameters;
+    let client_id = form.client_id.as_str();
     let (presented, verifier) = match parameters.require("grant_type")? {
         "authorization_code" => (
             parameters.require("code")?,

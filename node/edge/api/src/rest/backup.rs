@@ -235,7 +235,8 @@ async fn receive(state: &ApiState, request: Request) -> ApiResult<File> {
     let made = blocking(move || files::nameless(&folder)).await;
     let made = made.map_err(|error| ApiError::new(Code::Internal, error.to_string()))?;
     let mut file = tokio::fs::File::from_std(made.map_err(|error| unusable(&error))?);
-    let (mut pieces, mut size_bytes) = (request.into_body().into_data_stream(), 0_u64);
+    let mut pieces = request.into_body().into_data_stream();
+    let mut size_bytes = 0_u64;
     loop {
         let piece = tokio::time::timeout(PIECE_TIMEOUT, pieces.next()).await;
         let piece = piece.map_err(|_| {

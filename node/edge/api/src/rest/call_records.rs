@@ -48,7 +48,8 @@ async fn list_call_records(
     caller: Caller,
     ApiQuery(query): ApiQuery<CallRecordQuery>,
 ) -> ApiResult<Json<CallRecordPage>> {
-    let (reader, subject) = (caller.principal.identity(), subject(&query));
+    let reader = caller.principal.identity();
+    let subject = subject(&query);
     let is_logged = query.cursor.is_some() && state.logged_reads.contains(&reader, &subject, Instant::now());
     let audited = (!is_logged).then(|| state.auditing(&caller, "calls.read", &subject));
     let found = match records(&state) {

@@ -116,7 +116,8 @@ async fn command_member(
             .await?;
         return Ok(Json(state.cluster.status().await));
     }
-    let (cluster, within) = (&state.cluster, state.work_deadline());
+    let cluster = &state.cluster;
+    let within = state.work_deadline();
     let audited = state.auditing(&caller, format!("node.{command}"), member.name.as_str());
     let done = match command {
         MemberCommand::Drain => cluster.drain(member.id, drain_deadline(&state, member.id)).await,
@@ -131,9 +132,10 @@ async fn command_member(
         }
     };
     let is_drain = matches!(command, MemberCommand::Drain);
-    let emptied = match is_drain && member.state != MemberState::Down {
-        true => cluster.check_drained(member.id),
-        false => Ok(()),
+    let emptied = if is_drain && member.state != MemberState::Down {
+        cluster.check_drained(member.id)
+    } else {
+        Ok(())
     };
     // Before the copy, which then contains this entry.
     audited.ended(&done.as_ref().and(emptied.as_ref()));
@@ -151,9 +153,10 @@ async fn command_member(
 /// Servers wait for their long calls, and carry their files.
 fn drain_deadline(state: &ApiState, node: NodeId) -> Deadline {
     const MOVES_WITHIN: Duration = Duration::from_secs(15 * 60);
-    match state.cluster.membership().servers_on(node).is_empty() {
-        true => state.work_deadline(),
-        false => Deadline::within(MOVES_WITHIN.max(state.work_deadline().remaining())),
+    if state.cluster.membership().servers_on(node).is_empty() {
+        state.work_deadline()
+    } else {
+        Deadline::within(MOVES_WITHIN.max(state.work_deadline().remaining()))
     }
 }
 

@@ -189,7 +189,8 @@ async fn change(
         model,
         allowed_tools,
     } = patch;
-    let (conversations, principal) = (&state.conversations, &caller.principal);
+    let conversations = &state.conversations;
+    let principal = &caller.principal;
     let mut chosen = None;
     if let Some(tools) = allowed_tools {
         chosen = Some(conversations.allow_tools(id, tools, principal).await?);
@@ -246,7 +247,8 @@ async fn say(
         client: request.client,
         ..MessageDetails::default()
     };
-    let (id, input) = (conversation(&id)?, UserInput { text: request.text });
+    let id = conversation(&id)?;
+    let input = UserInput { text: request.text };
     let turn_id = state
         .conversations
         .say_with(id, input, details, &caller.principal)
@@ -268,9 +270,10 @@ async fn decide(
     ApiJson(decision): ApiJson<ApprovalDecision>,
 ) -> ApiResult<impl IntoResponse> {
     let id = conversation(&id)?;
-    let action = match decision.approved {
-        true => "conversation.approve",
-        false => "conversation.deny",
+    let action = if decision.approved {
+        "conversation.approve"
+    } else {
+        "conversation.deny"
     };
     let audited = state.auditing(&caller, action, &id.to_string());
     let decided = state.conversations.decide(id, decision, &caller.principal).await;

@@ -146,9 +146,10 @@ async fn check_upload(
     ApiQuery(query): ApiQuery<UploadCheckQuery>,
 ) -> ApiResult<StatusCode> {
     let bytes_max = state.config.documents.file_bytes_max.count();
-    match query.size_bytes > bytes_max as u64 {
-        true => Err(too_large(&query.name, Some(query.size_bytes), bytes_max)),
-        false => Ok(StatusCode::NO_CONTENT),
+    if query.size_bytes > bytes_max as u64 {
+        Err(too_large(&query.name, Some(query.size_bytes), bytes_max))
+    } else {
+        Ok(StatusCode::NO_CONTENT)
     }
 }
 
@@ -286,15 +287,14 @@ async fn give_file(
     ApiQuery(query): ApiQuery<DocumentFileQuery>,
 ) -> ApiResult<Response> {
     let id = document(&id)?;
-    let (document, file) = match query.all {
-        false => state.documents.file(id, &caller.principal).await?,
-        true => {
-            check_all(&caller)?;
-            let audited = state.auditing(&caller, "document.read", &id.to_string());
-            let read = state.documents.file_of_any(id).await;
-            audited.ended(&read);
-            read?
-        }
+    let (document, file) = if query.all {
+        check_all(&caller)?;
+        let audited = state.auditing(&caller, "document.read", &id.to_string());
+        let read = state.documents.file_of_any(id).await;
+        audited.ended(&read);
+        read?
+    } else {
+        state.documents.file(id, &caller.principal).await?
     };
     let media_type = HeaderValue::from_str(&document.media_type);
     let name: String = form_urlencoded::byte_serialize(document.name.as_bytes()).collect();

@@ -58,7 +58,8 @@ async fn export_record(
     caller: Caller,
     ApiPath((tree, key)): ApiPath<(String, String)>,
 ) -> ApiResult<Json<ExportedRecord>> {
-    let (store, subject) = (state.store.clone(), format!("{tree}/{key}"));
+    let store = state.store.clone();
+    let subject = format!("{tree}/{key}");
     let exported = blocking(move || store.export_unreadable(&tree, &key).map_err(ApiError::from))
         .await
         .map_err(|error| ApiError::new(Code::Internal, error.to_string()))?;

@@ -144,7 +144,7 @@ fn attribute_of(
         .uri
         .as_ref()
         .is_none_or(|uri| uri.eq_ignore_ascii_case(resource.urn));
-    let attribute = find(among, &path.name).filter(|_| is_own);
+    let attribute = if is_own { find(among, &path.name) } else { None };
     attribute.ok_or_else(|| Unsupported::Attribute(path.to_string()))
 }
 
@@ -153,7 +153,10 @@ fn comparison_after_brackets(text: &str) -> Option<Filter> {
     let (list, comparison) = text.split_once("].")?;
     let list: Filter = format!("{list}]").parse().ok()?;
     let comparison: Filter = comparison.parse().ok()?;
-    let (Filter::ValuePath(ValuePath { attr, filter }), Filter::Attr(comparison)) = (list, comparison) else {
+    let Filter::ValuePath(ValuePath { attr, filter }) = list else {
+        return None;
+    };
+    let Filter::Attr(comparison) = comparison else {
         return None;
     };
     let filter = Box::new(ValFilter::and(*filter, ValFilter::Attr(comparison)));

@@ -84,9 +84,8 @@ pub fn patched(resource: &Resource, mut object: Object, body: &Object) -> ApiRes
 /// The keys are paths. Providers send read-only attributes, such as `id`, back as they got them.
 fn apply_each(resource: &Resource, object: &mut Object, op: Op, values: &Object) -> ApiResult<()> {
     for (path, value) in values {
-        if let Some(nested) = value
-            .as_object()
-            .filter(|_| path.eq_ignore_ascii_case(resource.urn))
+        if let Some(nested) = value.as_object()
+            && path.eq_ignore_ascii_case(resource.urn)
         {
             apply_each(resource, object, op, nested)?;
         } else if let Some(target) = Target::of(resource, path)?

@@ -262,7 +262,11 @@ impl Call {
         // A deactivation must not wait for the provider's metadata, which the ID of an account needs.
         let subject = attributes.get("externalId");
         let keeps_account = former.is_some_and(|former| former.attributes.get("externalId") == subject);
-        let subject = subject.and_then(Value::as_str).filter(|_| !keeps_account);
+        let subject = if !keeps_account {
+            subject.and_then(Value::as_str)
+        } else {
+            None
+        };
         Ok(Provision {
             kind: self.resource.kind,
             former: former.map(|former| (former.id.clone(), former.version)),
@@ -276,7 +280,13 @@ impl Call {
     /// The account at the first identity provider that has this subject.
     async fn account(&self, subject: Option<&str>) -> ApiResult<Option<UserId>> {
         let issuer = self.state.issuers.names().into_iter().next();
-        let (ProvisionedKind::User, Some(_), Some(subject)) = (self.resource.kind, &issuer, subject) else {
+        let ProvisionedKind::User = self.resource.kind else {
+            return Ok(None);
+        };
+        let Some(_) = &issuer else {
+            return Ok(None);
+        };
+        let Some(subject) = subject else {
             return Ok(None);
         };
         let subject = subject.to_owned();
@@ -300,7 +310,8 @@ async fn page(
     let count = number(parameters, "count")?
         .unwrap_or(PAGE_RESOURCES_MAX)
         .min(PAGE_RESOURCES_MAX);
-    let (mut page, mut total) = (Vec::new(), 0);
+    let mut page = Vec::new();
+    let mut total = 0;
     for &resource in resources {
         let condition = match field(parameters, "filter") {
             Some(text) => Some(Condition::parse(

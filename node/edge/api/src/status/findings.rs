@@ -71,7 +71,8 @@ pub(crate) async fn warnings(state: &ApiState, principal: &Principal) -> Vec<War
         warning
     };
     let findings = current(state, principal).await.unwrap_or_default();
-    let (findings, mut warnings) = (by_severity(findings.values()), Vec::new());
+    let findings = by_severity(findings.values());
+    let mut warnings = Vec::new();
     for finding in findings.iter().take(SHOWN_MAX) {
         warnings.push(warning(
             finding.severity,
@@ -90,11 +91,11 @@ pub(crate) async fn name_new(State(state): State<ApiState>, request: Request, ne
     let route = request.extensions().get::<MatchedPath>().map(MatchedPath::as_str);
     let is_change = !request.method().is_safe() && route.is_some_and(|route| CHANGING_PATHS.contains(&route));
     let is_virtual_server = route == Some(VIRTUAL_SERVER_PATH);
-    let caller = request
-        .extensions()
-        .get::<Caller>()
-        .filter(|_| is_change)
-        .cloned();
+    let caller = if is_change {
+        request.extensions().get::<Caller>().cloned()
+    } else {
+        None
+    };
     let before = match &caller {
         Some(caller) => current(&state, &caller.principal).await,
         None => None,

@@ -63,7 +63,8 @@ pub async fn status_of(state: &ApiState) -> NodeStatus {
         .extend(call_warnings(state).await.into_iter().map(|found| found.warning));
     status.warnings.sort_by_key(Warning::harm_order);
     let failing = state.history.failing_servers().await;
-    let (registry, health) = (state.registry.view(), state.health.view());
+    let registry = state.registry.view();
+    let health = state.health.view();
     for name in failing {
         let server = registry.summary(&name, &health, Audience::Others);
         match server.map(|server| server.status) {
@@ -100,7 +101,8 @@ pub async fn status_within(state: &ApiState, cluster: &ClusterStatus) -> NodeSta
     let mut warnings = shared_warnings(state, cluster).await;
     let reports = state.system.directory().reports();
     let index = state.router.status();
-    let (registry, health) = (state.registry.view(), state.health.view());
+    let registry = state.registry.view();
+    let health = state.health.view();
     let mut servers = registry.status_counts(&health);
     servers.add(BUILTIN_STATUS);
     warnings.extend(own_warnings(state, &reports));

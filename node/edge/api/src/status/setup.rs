@@ -13,7 +13,11 @@ const WARNINGS_MAX: usize = 5;
 /// The warnings that all nodes share.
 pub fn warnings(state: &ApiState) -> Vec<Warning> {
     let has_folder = !state.config.node.setup_folder.is_empty();
-    let error = state.setups.folder_error().filter(|_| has_folder);
+    let error = if has_folder {
+        state.setups.folder_error()
+    } else {
+        None
+    };
     let mut warnings = Vec::new();
     if let Some(reason) = error {
         let remedy = Remedy::manual("Correct the files", "correct the files in node.setup_folder");

@@ -64,7 +64,8 @@ impl Viewer<'_> {
 
     /// An event of this node or another one; `None` if the viewer may not see it.
     pub fn event(self, event: &LiveEvent) -> Option<Cow<'_, LiveEvent>> {
-        let (state, principal) = (self.state, self.principal);
+        let state = self.state;
+        let principal = self.principal;
         let is_shown = match event {
             LiveEvent::Flow { event } if !self.reads_turn(event) => {
                 let event = Box::new(outline::of_event(event));
@@ -103,7 +104,11 @@ impl Viewer<'_> {
 
     /// A running call, without the address of a resource, the ID of a task or the message of its progress.
     pub fn call(self, call: CallInFlight) -> CallInFlight {
-        let name = call.name.filter(|_| has_public_name(&call.method));
+        let name = if has_public_name(&call.method) {
+            call.name
+        } else {
+            None
+        };
         let progress = call.progress.map(|progress| CallProgress {
             message: None,
             ..progress
@@ -124,8 +129,12 @@ impl Viewer<'_> {
             .error_messages
             .are_shown_to(self.principal.role);
         CallRecord {
-            name: record.name.filter(|_| has_public_name(&record.method)),
-            error: record.error.filter(|_| shows_error),
+            name: if has_public_name(&record.method) {
+                record.name
+            } else {
+                None
+            },
+            error: if shows_error { record.error } else { None },
             user: None,
             rule: None,
             arguments: None,
@@ -176,15 +185,17 @@ impl Viewer<'_> {
         kind: ListKind,
         deadline: Deadline,
     ) -> Result<Vec<Descriptor>, UpstreamError> {
-        let (upstreams, principal) = (&self.state.upstreams, self.principal);
+        let upstreams = &self.state.upstreams;
+        let principal = self.principal;
         let items = upstreams.list_for(server, principal, kind, deadline).await;
         let items = items.map_err(|error| upstreams.error_for(self.audience(), error))?;
         // Administrators and owners see denied items, too, because they write the rules.
-        let permitted = match principal.may(Role::Admin) || self.state.owns(principal, server.as_str()) {
-            true => None,
-            false => upstreams
+        let permitted = if principal.may(Role::Admin) || self.state.owns(principal, server.as_str()) {
+            None
+        } else {
+            upstreams
                 .gate()
-                .permitted(principal, server.as_str(), kind, &items),
+                .permitted(principal, server.as_str(), kind, &items)
         };
         let mut items = Arc::unwrap_or_clone(items);
         if let Some(permitted) = permitted {
@@ -196,7 +207,8 @@ impl Viewer<'_> {
 
     /// A virtual server without the names of servers that the viewer may not see; `None` if it is hidden itself.
     pub fn virtual_server(self, mut summary: VirtualSummary) -> Option<VirtualSummary> {
-        let (state, principal) = (self.state, self.principal);
+        let state = self.state;
+        let principal = self.principal;
         if state.delegation(principal).audits {
             return Some(summary);
         }

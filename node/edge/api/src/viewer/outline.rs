@@ -234,7 +234,8 @@ mod tests {
 
     #[test]
     fn steps_keep_their_kind_and_lose_their_content() {
-        let (at, id) = ("2026-01-01T00:00:00Z", "01KD2M5QW8N3T7VYB4XZC9RFHE");
+        let at = "2026-01-01T00:00:00Z";
+        let id = "01KD2M5QW8N3T7VYB4XZC9RFHE";
         let problem = Problem::new(Code::UpstreamError, "MARK");
         let call = json!({
             "server": "s", "tool": "t", "arguments": { "MARK": 1 }, "question": "MARK", "safe_to_repeat": true,

@@ -81,7 +81,8 @@ impl CertificateStore {
         }
         let is_same = |current: &Arc<Certificate>| current.key.cert == certificate.key.cert;
         let is_new = !state.current.as_ref().is_some_and(is_same);
-        (state.current, state.failure) = (Some(Arc::new(certificate)), None);
+        state.current = Some(Arc::new(certificate));
+        state.failure = None;
         Ok(is_new)
     }
 

@@ -333,7 +333,9 @@ impl HttpBody for Driven {
 
 impl Drop for Driven {
     fn drop(&mut self) {
-        if let Some(connection) = self.connection.take().filter(|_| self.body.is_end_stream()) {
+        if let Some(connection) = self.connection.take()
+            && self.body.is_end_stream()
+        {
             self.peers.idle.put(self.node, connection);
         }
     }

@@ -71,7 +71,9 @@ impl Actor for Peers {
     const KIND: &'static str = "peers";
 
     async fn started(&mut self, ctx: &Context<Self>) -> Result<(), ActorError> {
-        let (state, pages, streams) = (self.state.clone(), self.pages.clone(), Arc::clone(&self.streams));
+        let state = self.state.clone();
+        let pages = self.pages.clone();
+        let streams = Arc::clone(&self.streams);
         let connections_max = CONNECTIONS_MAX + state.config.mcp.sessions_max.count();
         ctx.spawn_to_self("serve", async move {
             let mut streams = streams.lock().await;

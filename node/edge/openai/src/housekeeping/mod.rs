@@ -36,14 +36,13 @@ pub async fn answer(
     if let Some(answer) = text.and_then(|text| request.checked(&text)) {
         return (answer, usage);
     }
-    let follow_ups = match request.wants_follow_ups() {
-        true => {
-            let conversations = &state.conversations;
-            conversations
-                .follow_ups(request.questions(), &selected.scope, principal)
-                .await
-        }
-        false => Vec::new(),
+    let follow_ups = if request.wants_follow_ups() {
+        let conversations = &state.conversations;
+        conversations
+            .follow_ups(request.questions(), &selected.scope, principal)
+            .await
+    } else {
+        Vec::new()
     };
     (request.by_rules(&follow_ups), usage)
 }

@@ -128,7 +128,8 @@ impl Housekeeping {
 
 /// The members of the answer, and the chat that it is about.
 fn wanted(prompt: &Prompt) -> Option<(Vec<String>, &str)> {
-    let (instructions, text) = (prompt.instructions.as_str(), prompt.text.as_str());
+    let instructions = prompt.instructions.as_str();
+    let text = prompt.text.as_str();
     if TOOL_CHOICE.iter().all(|words| instructions.contains(words)) {
         return Some((vec!["tool_calls".to_owned()], text));
     }

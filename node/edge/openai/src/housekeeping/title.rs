@@ -48,9 +48,10 @@ pub fn title(question: &str) -> String {
     if chosen.is_empty() {
         chosen = words(question).take(TITLE_WORDS_MAX).collect();
     }
-    match chosen.is_empty() {
-        true => "New chat".to_owned(),
-        false => capitalised(&cut(&chosen.join(" "), TITLE_CHARS_MAX)),
+    if chosen.is_empty() {
+        "New chat".to_owned()
+    } else {
+        capitalised(&cut(&chosen.join(" "), TITLE_CHARS_MAX))
     }
 }
 
@@ -73,9 +74,10 @@ pub fn tags(chat: &Transcript) -> Vec<String> {
     counts.sort_by_key(|(_, count)| Reverse(*count));
     let tags = counts.into_iter().take(TAGS_MAX).map(|(word, _)| word);
     let tags: Vec<String> = tags.collect();
-    match tags.is_empty() {
-        true => vec![GENERAL.to_owned()],
-        false => tags,
+    if tags.is_empty() {
+        vec![GENERAL.to_owned()]
+    } else {
+        tags
     }
 }
 

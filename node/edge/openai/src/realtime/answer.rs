@@ -185,9 +185,10 @@ impl Spoken {
     }
 
     fn end_if_complete(&mut self) -> Vec<EventBody> {
-        match self.is_written && self.sentences.is_empty() && self.saying.is_none() {
-            true => self.end(Status::Completed, None),
-            false => Vec::new(),
+        if self.is_written && self.sentences.is_empty() && self.saying.is_none() {
+            self.end(Status::Completed, None)
+        } else {
+            Vec::new()
         }
     }
 
@@ -265,15 +266,16 @@ impl Spoken {
         if !call.is_over() {
             return self.done(output_index, item);
         }
-        let end = match call.failed {
-            true => EventBody::CallFailed {
+        let end = if call.failed {
+            EventBody::CallFailed {
                 item_id,
                 output_index,
-            },
-            false => EventBody::CallCompleted {
+            }
+        } else {
+            EventBody::CallCompleted {
                 item_id,
                 output_index,
-            },
+            }
         };
         let mut events = vec![end];
         events.extend(self.done(output_index, item));
@@ -405,24 +407,28 @@ impl Spoken {
 
     fn part(&self) -> SpokenPart {
         let text = self.text.clone();
-        match self.is_heard() {
-            true => SpokenPart::Audio { transcript: text },
-            false => SpokenPart::Text { text },
+        if self.is_heard() {
+            SpokenPart::Audio { transcript: text }
+        } else {
+            SpokenPart::Text { text }
         }
     }
 
     fn message_item(&self, at: &ItemPosition, status: Status) -> Item {
-        let said = || match self.is_heard() {
-            true => Part {
-                kind: "output_audio",
-                text: None,
-                transcript: Some(self.text.clone()),
-            },
-            false => Part {
-                kind: "output_text",
-                text: Some(self.text.clone()),
-                transcript: None,
-            },
+        let said = || {
+            if self.is_heard() {
+                Part {
+                    kind: "output_audio",
+                    text: None,
+                    transcript: Some(self.text.clone()),
+                }
+            } else {
+                Part {
+                    kind: "output_text",
+                    text: Some(self.text.clone()),
+                    transcript: None,
+                }
+            }
         };
         Item::Message {
             id: at.item_id.clone(),

@@ -153,10 +153,13 @@ impl Client {
                     ));
                 }
                 Next::RightsChanged => Vec::new(),
-                Next::Ping => match self.send(socket, Message::Ping(Default::default())).await {
-                    true => Vec::new(),
-                    false => return None,
-                },
+                Next::Ping => {
+                    if self.send(socket, Message::Ping(Default::default())).await {
+                        Vec::new()
+                    } else {
+                        return None;
+                    }
+                }
                 Next::Received(Some(Ok(message))) => self.received(message).await,
                 Next::Received(_) => return None,
                 Next::Understood(understood) => self.understood(understood),
@@ -235,7 +238,8 @@ impl Client {
         match &mut self.ears {
             Some(ears) => Ok(ears),
             none => {
-                let (speech, budget) = (self.state.speech.clone(), self.state.budgets.sound.clone());
+                let speech = self.state.speech.clone();
+                let budget = self.state.budgets.sound.clone();
                 Ok(none.insert(Ears::new(speech, budget)?))
             }
         }
@@ -296,7 +300,9 @@ impl Client {
         let mut held = BodyPermit::default();
         hold(&mut held, sound.len(), &self.state.budgets.sound)?;
         let events = self.talk.add_sound(item_id.clone())?;
-        let (state, trace, spoken) = (self.state.clone(), self.next_trace, self.talk.spoken());
+        let state = self.state.clone();
+        let trace = self.next_trace;
+        let spoken = self.talk.spoken();
         self.understanding.push_back(Box::pin(async move {
             let listening = state.speech.transcribe(sound.into(), spoken, Priority::Live);
             let transcript = traced(&state, "transcribe", trace, listening).await;
@@ -341,9 +347,11 @@ impl Client {
             if answering.saying.is_none()
                 && let Some(sentence) = answering.spoken.next_sentence()
             {
-                let (state, trace) = (self.state.clone(), answering.trace);
+                let state = self.state.clone();
+                let trace = answering.trace;
                 let output = &self.talk.session.audio.output;
-                let (voice, speed) = (output.voice.parse().ok(), output.speed);
+                let voice = output.voice.parse().ok();
+                let speed = output.speed;
                 answering.saying = Some(Box::pin(async move {
                     let saying = state.speech.say(sentence, voice, speed, Priority::Live);
                     traced(&state, "speak", trace, saying).await
@@ -435,9 +443,10 @@ impl Client {
 
     /// Continues a response, or stores its result.
     fn keep(&mut self, answering: Answering) {
-        match answering.spoken.is_over() {
-            true => self.talk.take_in(answering.spoken.into_output()),
-            false => self.answering = Some(answering),
+        if answering.spoken.is_over() {
+            self.talk.take_in(answering.spoken.into_output())
+        } else {
+            self.answering = Some(answering);
         }
     }
 
@@ -512,14 +521,19 @@ fn sound_in(item: &GivenItem) -> Option<&str> {
     let [part] = item.content.as_slice() else {
         return None;
     };
-    part.audio.as_deref().filter(|_| part.transcript.is_none())
+    if part.transcript.is_none() {
+        part.audio.as_deref()
+    } else {
+        None
+    }
 }
 
 fn read(text: &str) -> Answer<ClientEvent> {
     serde_json::from_str(text).map_err(|error| {
-        let code = match error.is_data() {
-            true => Code::InvalidField,
-            false => Code::MalformedJson,
+        let code = if error.is_data() {
+            Code::InvalidField
+        } else {
+            Code::MalformedJson
         };
         Refusal::new(code, error.to_string())
     })

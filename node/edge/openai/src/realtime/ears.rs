@@ -113,12 +113,11 @@ impl Ears {
 
 /// Reserves memory for this much audio in the budget of all clients.
 pub fn hold(held: &mut BodyPermit, samples: usize, budget: &BodyBudget) -> Answer<()> {
-    match held.has_room_for(samples * size_of::<f32>(), budget) {
-        true => Ok(()),
-        false => {
-            let detail = "the node has reached its memory limit for audio; retry later";
-            Err(Refusal::new(Code::TooManyRequests, detail))
-        }
+    if held.has_room_for(samples * size_of::<f32>(), budget) {
+        Ok(())
+    } else {
+        let detail = "the node has reached its memory limit for audio; retry later";
+        Err(Refusal::new(Code::TooManyRequests, detail))
     }
 }
 

@@ -331,7 +331,8 @@ impl Talk {
         if let Some(instructions) = change.instructions {
             session.instructions = instructions;
         }
-        let (input, output) = (change.audio.input, change.audio.output);
+        let input = change.audio.input;
+        let output = change.audio.output;
         if let Some(format) = input.format {
             session.audio.input.format = pcm("session.audio.input.format", format)?;
         }
@@ -375,15 +376,14 @@ fn added(item: Item, previous_item_id: Option<String>) -> Vec<EventBody> {
 }
 
 fn pcm(param: &str, format: AudioFormat) -> Answer<AudioFormat> {
-    match format.kind == "audio/pcm" && format.rate == SAMPLE_RATE_HZ {
-        true => Ok(format),
-        false => {
-            let reason = format!(
-                "must be `audio/pcm` at {SAMPLE_RATE_HZ} Hz, not `{}` at {} Hz",
-                format.kind, format.rate
-            );
-            Err(Refusal::at(param, reason))
-        }
+    if format.kind == "audio/pcm" && format.rate == SAMPLE_RATE_HZ {
+        Ok(format)
+    } else {
+        let reason = format!(
+            "must be `audio/pcm` at {SAMPLE_RATE_HZ} Hz, not `{}` at {} Hz",
+            format.kind, format.rate
+        );
+        Err(Refusal::at(param, reason))
     }
 }
 

@@ -135,9 +135,10 @@ pub async fn show(
     };
     let mut teller = teller::Teller::new(place, head);
     let is_cancelled = turn.status == TurnStatus::Cancelled;
-    teller.on(&match turn.status.is_final() && !is_cancelled {
-        true => ConversationEvent::TurnEnded { turn },
-        false => ConversationEvent::TurnChanged { turn },
+    teller.on(&if turn.status.is_final() && !is_cancelled {
+        ConversationEvent::TurnEnded { turn }
+    } else {
+        ConversationEvent::TurnChanged { turn }
     });
     if is_cancelled {
         teller.fail("the question was cancelled".to_owned(), false);
@@ -263,9 +264,10 @@ fn without_turn(request: &ResponseRequest, answer: &str, usage: Option<&ModelUsa
     let mut teller = teller::Teller::new(place, head);
     let mut events = teller.opening();
     events.extend(teller.answer(answer, usage));
-    match request.streams() {
-        true => pieces::whole(frames(&events)),
-        false => Json(teller.into_response()).into_response(),
+    if request.streams() {
+        pieces::whole(frames(&events))
+    } else {
+        Json(teller.into_response()).into_response()
     }
 }
 

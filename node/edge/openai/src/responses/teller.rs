@@ -196,15 +196,16 @@ impl Teller {
         if !call.is_over() {
             return vec![EventBody::ItemDone { output_index, item }];
         }
-        let ended = match call.failed {
-            true => EventBody::CallFailed {
+        let ended = if call.failed {
+            EventBody::CallFailed {
                 output_index,
                 item_id,
-            },
-            false => EventBody::CallCompleted {
+            }
+        } else {
+            EventBody::CallCompleted {
                 output_index,
                 item_id,
-            },
+            }
         };
         vec![ended, EventBody::ItemDone { output_index, item }]
     }
@@ -292,7 +293,7 @@ fn call_item(id: String, call: &ToolCall, status: Status) -> Item {
         server_label: call.server.clone(),
         name: call.tool.clone(),
         arguments: call.arguments.to_string(),
-        output: result.filter(|_| !call.failed),
+        output: if !call.failed { result } else { None },
         error,
         approval_request_id: None,
     }

@@ -111,7 +111,8 @@ impl Client {
             connected = TcpStream::connect(self.nodes[node]).await;
         }
         let mut stream = connected.expect("the next node listens");
-        let (sent_ms, mut bytes) = (now_ms(), Vec::new());
+        let sent_ms = now_ms();
+        let mut bytes = Vec::new();
         // Errors mean that the node was killed. The bytes that arrived before still count.
         let _ = stream.write_all(request.as_bytes()).await;
         let read = tokio::time::timeout(patience, drain(&mut stream, &mut bytes));

@@ -103,7 +103,8 @@ async fn no_call_is_made_twice_and_each_has_a_record() {
     let Some(mut office) = Office::start().await else {
         return;
     };
-    let (address, mut command) = (free_address(), office.ledger.command.clone());
+    let address = free_address();
+    let mut command = office.ledger.command.clone();
     command.push(address.port().to_string());
     let _remote = ServerProcess::start(&command, &[]).await;
     let url = format!("http://{address}/mcp");
@@ -134,7 +135,8 @@ async fn no_call_is_made_twice_and_each_has_a_record() {
         calls
     }));
     let killing = async {
-        let (mut random, mut kills) = (Rng::with_seed(seed), Vec::new());
+        let mut random = Rng::with_seed(seed);
+        let mut kills = Vec::new();
         while begun.get() < count {
             kills.push(kill_and_restart(&mut office, &mut random).await);
         }

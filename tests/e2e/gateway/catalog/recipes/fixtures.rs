@@ -99,7 +99,8 @@ impl Fixtures {
     }
 
     async fn start_postgres(&mut self, programs: &Path) {
-        let (address, data) = (free_address(), self.folder().join("postgres"));
+        let address = free_address();
+        let data = self.folder().join("postgres");
         let port = address.port().to_string();
         let command = |program: &str| {
             let mut command = Command::new("unshare");

@@ -184,7 +184,8 @@ async fn every_package_is_pinned_and_has_a_test() {
     let page = node.api.get("/api/v1/catalog-entries?limit=100").await.ok();
     let entries = page["items"].as_array().unwrap();
     assert_eq!(page["total"], entries.len());
-    let (mut names, mut packages) = (BTreeSet::new(), BTreeSet::new());
+    let mut names = BTreeSet::new();
+    let mut packages = BTreeSet::new();
     for entry in entries {
         let (_, name) = entry["name"].as_str().unwrap().split_once('/').unwrap();
         assert!(names.insert(name), "two entries have the name {name}");

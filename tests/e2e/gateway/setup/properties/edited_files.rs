@@ -35,7 +35,8 @@ struct Company {
 
 impl Company {
     async fn start() -> Self {
-        let (node, upstream) = (Node::start().await, HttpUpstream::start().await);
+        let node = Node::start().await;
+        let upstream = HttpUpstream::start().await;
         let secret = format!("/api/v1/secrets/{SECRET}");
         node.api
             .put(&secret, &json!({ "value": "first-token" }))

@@ -74,7 +74,8 @@ fn predicted(step: &Step, setup: &Value) -> Outcome {
     // The name of a removed server may stay where it is.
     missing.retain(|name| !former.is_some_and(|former| names_in(former).contains(name)));
     let lacks = |letters: &[char]| missing.iter().any(|name| name.starts_with(letters));
-    let (lacks_server, lacks_key) = (lacks(&['s', 'v']), lacks(&['k']));
+    let lacks_server = lacks(&['s', 'v']);
+    let lacks_key = lacks(&['k']);
     match step.flaw {
         // Which of two faults a way reports is open.
         Some(Flaw::Invalid) if !missing.is_empty() => Outcome::Dangling,
@@ -189,7 +190,8 @@ impl Clusters {
                 if outcome == Outcome::Accepted {
                     let is_changed = of_file.0 != self.exported;
                     assert_eq!(is_changed, edited != self.setup, "{}", of_file.0);
-                    (self.setup, self.exported) = (edited, of_file.0);
+                    self.setup = edited;
+                    self.exported = of_file.0;
                 }
             }
             _ => self.remove_difference(step).await,
@@ -285,7 +287,8 @@ async fn a_change_by_command_by_api_and_by_file_has_the_same_result() {
     };
 
     // Each round changes each kind. The first one adds an object of each.
-    let (mut tables, mut outcomes) = (TABLES, BTreeSet::new());
+    let mut tables = TABLES;
+    let mut outcomes = BTreeSet::new();
     for _ in 0..steps.div_ceil(TABLES.len() as u64) {
         for table in tables {
             let step = generator.step(table, &clusters.setup);

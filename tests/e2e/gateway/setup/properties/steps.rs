@@ -122,9 +122,10 @@ pub struct Generator {
 
 impl Generator {
     fn pick<T: Copy>(&mut self, options: &[T]) -> T {
-        match self.is_plain {
-            true => options[0],
-            false => options[self.rng.usize(..options.len())],
+        if self.is_plain {
+            options[0]
+        } else {
+            options[self.rng.usize(..options.len())]
         }
     }
 
@@ -181,13 +182,15 @@ impl Generator {
         match table {
             "servers" => self.server(name),
             "virtual_servers" => {
-                let (server, tool) = (self.pick(&SERVERS), self.pick(&["echo", "read", "*"]));
+                let server = self.pick(&SERVERS);
+                let tool = self.pick(&["echo", "read", "*"]);
                 json!({ "items": [{ "server": server, "name": tool }] })
             }
             "catalogs" => json!({ "url": format!("{stand_in}/{}.json", self.pick(&["one", "two"])) }),
             "groups" => {
                 let owns = Vec::from_iter(self.pick(&[None, Some("s0"), Some("s1")]));
-                let (claim, audits) = (self.pick(&["east", "west"]), self.one_in(3));
+                let claim = self.pick(&["east", "west"]);
+                let audits = self.one_in(3);
                 json!({ "claims": [claim], "owns": owns, "audits": audits })
             }
             "users" => self.user(setup["users"].get(name)),
@@ -213,11 +216,13 @@ impl Generator {
                 json!({ "calls": calls, "per": "day", field: named })
             }
             "guards" => {
-                let (server, data) = (self.pick(&SERVERS_AND_VIRTUAL), self.pick(&["email", "card"]));
+                let server = self.pick(&SERVERS_AND_VIRTUAL);
+                let data = self.pick(&["email", "card"]);
                 json!({ "servers": [server], "find": [data] })
             }
             "language_models" => {
-                let (model, tokens) = (self.pick(&["small", "large"]), self.pick(&[8000, 9000]));
+                let model = self.pick(&["small", "large"]);
+                let tokens = self.pick(&[8000, 9000]);
                 json!({ "url": format!("{stand_in}/v1"), "model": model, "context_override": tokens })
             }
             _ => access_default(self.pick(&[true, false]), setup),

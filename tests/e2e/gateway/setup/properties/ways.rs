@@ -102,7 +102,8 @@ fn server_line(name: &str, wanted: &Value, is_new: bool) -> String {
 }
 
 fn user_line(name: &str, wanted: &Value, former: Option<&Value>) -> String {
-    let (role, groups) = (&wanted["role"], &wanted["groups"]);
+    let role = &wanted["role"];
+    let groups = &wanted["groups"];
     let Some(former) = former else {
         return format!("user add {name} --role {role}{}", option("group", groups));
     };
@@ -144,7 +145,9 @@ fn other_line(table: &str, name: &str, wanted: &Value) -> String {
         }
         "rules" => {
             let given = options(&[("tool", "tools"), ("if", "condition")]);
-            let (effect, caller, server) = (&wanted["effect"], &wanted["callers"][0], &wanted["servers"][0]);
+            let effect = &wanted["effect"];
+            let caller = &wanted["callers"][0];
+            let server = &wanted["servers"][0];
             format!("access {effect} {caller} {server} --name {name}{given}")
         }
         "limits" => {

@@ -88,7 +88,8 @@ impl AccessHandle {
         is_of_scim_provider: impl FnOnce() -> bool,
     ) -> Result<(), AccessError> {
         let is_news = |id: &UserId| {
-            let (policy, view) = (self.policy().load(), self.view.load());
+            let policy = self.policy().load();
+            let view = self.view.load();
             statement.is_news(policy.user(*id), view.proofs.get(id), terms)
         };
         let Some(id) = statement.id().filter(is_news) else {
@@ -154,7 +155,11 @@ impl AccessHandle {
     /// Whether a [recognised](Self::recognise) account is that of a user who was deactivated and removed. Reads the local store, and
     /// refuses the account if that fails.
     pub fn is_barred(&self, principal: &Principal) -> bool {
-        let account = own_user(principal).filter(|_| principal.user.is_none());
+        let account = if principal.user.is_none() {
+            own_user(principal)
+        } else {
+            None
+        };
         account.is_some_and(|account| self.kept.directory.is_barred(account).unwrap_or(true))
     }
 
@@ -177,13 +182,12 @@ impl AccessHandle {
     ) -> Result<(), AccessError> {
         let view = self.view.load();
         let sponsor = || view.sponsors.get(&principal.key_id?).copied();
-        let Some(id) = principal
-            .user
-            .or_else(sponsor)
-            .filter(|_| principal.account.is_none())
-        else {
+        let Some(id) = principal.user.or_else(sponsor) else {
             return Ok(());
         };
+        if principal.account.is_some() {
+            return Ok(());
+        }
         let policy = self.policy().load();
         let user = policy.user(id);
         let name = || user.map(|user| user.name.clone()).unwrap_or_default();
@@ -199,9 +203,10 @@ impl AccessHandle {
             u128::try_from(clock::now().unix_ms() - at.unix_ms())
                 .is_ok_and(|age_ms| age_ms >= age_max.as_millis())
         };
-        match age_max().is_some_and(is_exceeded) {
-            true => Err(AccessError::ProofTooOld { user: name(), at }),
-            false => Ok(()),
+        if age_max().is_some_and(is_exceeded) {
+            Err(AccessError::ProofTooOld { user: name(), at })
+        } else {
+            Ok(())
         }
     }
 }
@@ -218,9 +223,11 @@ mod tests {
 
     #[test]
     fn a_statement_that_cannot_be_stored_is_not_reported_with_each_request() {
-        let (mut reported, start) = (Reported::default(), Instant::now());
+        let mut reported = Reported::default();
+        let start = Instant::now();
         let [ada, bob] = [1, 2].map(|id| UserId::from_ulid(Ulid(id)));
-        let (admin, user) = (Some(Role::Admin), Some(Role::User));
+        let admin = Some(Role::Admin);
+        let user = Some(Role::User);
         assert!(reported.is_due(ada, admin, start) && reported.is_due(bob, admin, start));
         assert!(!reported.is_due(ada, admin, start));
         assert!(reported.is_due(ada, user, start) && !reported.is_due(ada, admin, start));

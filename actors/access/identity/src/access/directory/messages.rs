@@ -185,7 +185,8 @@ impl AccessHandle {
     /// When one of the two does not exist, access rules name the account's user, no administrator would be left, or the store
     /// fails.
     pub async fn link_account(&self, name: &str, account: &str) -> Result<User, AccessError> {
-        let (name, account) = (name.to_owned(), account.to_owned());
+        let name = name.to_owned();
+        let account = account.to_owned();
         self.change_directory(|reply| DirectoryMessage::LinkAccount { name, account, reply })
             .await
     }
@@ -195,7 +196,8 @@ impl AccessHandle {
     /// # Errors
     /// When the user does not exist or has no such account, or the store fails.
     pub async fn unlink_account(&self, name: &str, account: &str) -> Result<User, AccessError> {
-        let (name, account) = (name.to_owned(), account.to_owned());
+        let name = name.to_owned();
+        let account = account.to_owned();
         self.change_directory(|reply| DirectoryMessage::UnlinkAccount { name, account, reply })
             .await
     }

@@ -100,7 +100,10 @@ impl Statement<'_> {
         if user.is_none() {
             return self.role.is_some();
         }
-        let Some(proof) = proof.filter(|_| !self.is_sign_in) else {
+        if self.is_sign_in {
+            return true;
+        }
+        let Some(proof) = proof else {
             return true;
         };
         let stated_at = self.account.stated_at.unwrap_or_default();
@@ -128,7 +131,8 @@ impl Directory {
     /// The records to write after this statement, if there are any.
     pub fn met(&self, statement: Statement<'_>, terms: ProofTerms, now: Timestamp) -> Option<Met> {
         let id = statement.id()?;
-        let (known, before) = (self.user(id), self.proofs.get(&id));
+        let known = self.user(id);
+        let before = self.proofs.get(&id);
         if !statement.is_news(known, before, terms) {
             return None;
         }
@@ -144,9 +148,10 @@ impl Directory {
             None if user.id == id => role,
             _ => user.role,
         };
-        let stated_at = match statement.is_sign_in {
-            true => before.map_or(now, |before| before.stated_at.max(now)),
-            false => statement.account.stated_at.unwrap_or(now),
+        let stated_at = if statement.is_sign_in {
+            before.map_or(now, |before| before.stated_at.max(now))
+        } else {
+            statement.account.stated_at.unwrap_or(now)
         };
         let proof = ProofRecord {
             account: id,

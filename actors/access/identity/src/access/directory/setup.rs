@@ -40,11 +40,13 @@ impl DirectoryDraft {
     /// When the store cannot read them.
     pub fn read(access: &AccessHandle, providers_state_roles: bool) -> Result<Self, AccessError> {
         let state = access.kept.read()?;
-        let (mut rule_ids, mut rules) = (BTreeMap::new(), Vec::from_iter(state.directory().rules.values()));
+        let mut rule_ids = BTreeMap::new();
+        let mut rules = Vec::from_iter(state.directory().rules.values());
         rules.sort_by_key(|rule| rule.definition.name.is_none());
         for rule in rules {
             let first = rule.definition.name.clone().unwrap_or_else(|| derived_name(rule));
-            let (mut name, mut number) = (first.clone(), 1);
+            let mut name = first.clone();
+            let mut number = 1;
             while rule_ids.contains_key(&name) {
                 number += 1;
                 name = format!("{first}-{number}");
@@ -188,9 +190,10 @@ impl DirectoryDraft {
             return Err(AccessError::Rule(reason));
         }
         let wanted_role = wanted.role.unwrap_or(Role::User);
-        let role = match self.providers_state_roles {
-            true => wanted_role.min(directory.role_max_of(known)),
-            false => wanted_role,
+        let role = if self.providers_state_roles {
+            wanted_role.min(directory.role_max_of(known))
+        } else {
+            wanted_role
         };
         if role < wanted_role {
             self.notes.push(format!(
@@ -224,9 +227,10 @@ impl DirectoryDraft {
         }
         let new = self.new_user(name, wanted, &former.created_by)?;
         // The removal has deleted what the authorization server stated.
-        let role = match former.account_ids().is_empty() {
-            true => new.role,
-            false => new.role.min(former.role),
+        let role = if former.account_ids().is_empty() {
+            new.role
+        } else {
+            new.role.min(former.role)
         };
         if role < new.role {
             self.notes.push(format!(
@@ -313,7 +317,8 @@ impl DirectoryDraft {
 
     /// Keeps the ID, and so the keys, accounts and conversations. The caller rewrites the rules and limits that name the user.
     pub fn rename_user(&mut self, old: &str, new: &str) -> Result<(), AccessError> {
-        let (directory, name) = (self.state.directory(), new.to_owned());
+        let directory = self.state.directory();
+        let name = new.to_owned();
         check_name(new)?;
         if directory.user_named(new).is_ok() {
             return Err(AccessError::UserExists { name });
@@ -390,13 +395,11 @@ impl DirectoryDraft {
         opens: &[String],
         by: &str,
     ) -> Result<(), AccessError> {
-        let (directory, wanted) = (
-            self.state.directory(),
-            NewAccessRule {
-                name: Some(name.to_owned()),
-                ..wanted.clone()
-            },
-        );
+        let directory = self.state.directory();
+        let wanted = NewAccessRule {
+            name: Some(name.to_owned()),
+            ..wanted.clone()
+        };
         let known = self.rule_ids.get(name).and_then(|id| directory.rules.get(id));
         if known.is_some_and(|known| known.definition == wanted) {
             return Ok(());
@@ -453,7 +456,10 @@ impl DirectoryDraft {
     ) -> Result<(), AccessError> {
         for (name, id) in &self.rule_ids {
             let rule = self.state.directory_mut().rules.get_mut(id);
-            let (Some(rule), Some(mut definition)) = (rule, export.rules.get(name).cloned()) else {
+            let Some(rule) = rule else {
+                continue;
+            };
+            let Some(mut definition) = export.rules.get(name).cloned() else {
                 continue;
             };
             definition.name.clone_from(&rule.definition.name);

@@ -87,7 +87,8 @@ impl Directory {
 
     /// A user with another one as linked account, and that one: its record has to go.
     pub fn linked(&self, name: &str, account: &str) -> Result<(User, User), AccessError> {
-        let (mut user, linked) = (self.user_named(name)?.clone(), self.user_named(account)?.clone());
+        let mut user = self.user_named(name)?.clone();
+        let linked = self.user_named(account)?.clone();
         let caller = RuleCaller::User(linked.name.clone());
         if user.id == linked.id {
             return Err(AccessError::Rule(format!(
@@ -232,12 +233,13 @@ impl Directory {
     /// Refuses to remove a user or group that the access rules of administrators name.
     pub fn check_unnamed(&self, caller: &RuleCaller) -> Result<(), AccessError> {
         let uses = rules_naming(self.rules.values().filter(|rule| !rule.is_of_owner), caller);
-        match uses.is_empty() {
-            true => Ok(()),
-            false => Err(AccessError::InUse {
+        if uses.is_empty() {
+            Ok(())
+        } else {
+            Err(AccessError::InUse {
                 name: caller.to_string(),
                 uses,
-            }),
+            })
         }
     }
 

@@ -132,7 +132,8 @@ impl ClientTree {
     }
 
     fn make_room_for_used(&self, batch: &mut RecordBatch, now: Timestamp) -> Result<(), AccessError> {
-        let (mut kept, mut removed) = (0, 0);
+        let mut kept = 0;
+        let mut removed = 0;
         for record in self.records.scan_versioned(USED) {
             let (key, client) = record?;
             if removed < REMOVED_AT_ONCE_MAX && now >= client.value.used_at.plus(USED_TTL) {
@@ -165,9 +166,10 @@ impl AccessHandle {
         &self,
         metadata: ClientMetadata,
     ) -> Result<(String, Option<SecretString>), AccessError> {
-        let secret = match metadata.has_secret_method() {
-            true => Some(Token::generate(TokenKind::ClientSecret)?),
-            false => None,
+        let secret = if metadata.has_secret_method() {
+            Some(Token::generate(TokenKind::ClientSecret)?)
+        } else {
+            None
         };
         let _turn = self.kept.clients.registering.lock().await;
         let id = Ulid::generate().to_string();

@@ -57,7 +57,8 @@ async fn an_expired_or_unknown_key_is_not_rotated() {
 async fn former_secrets_keep_the_name_of_their_key() {
     let folder = tempfile::tempdir().unwrap();
     let (access, first, root, _) = started(folder.path()).await;
-    let (laptop, admin) = (NewKey::new("laptop", Role::User), first.unwrap().principal());
+    let laptop = NewKey::new("laptop", Role::User);
+    let admin = first.unwrap().principal();
     let (info, old) = access.create_key(laptop, &admin).await.unwrap();
     let (_, new) = access.rotate(info.id, Duration::ZERO).await.unwrap();
     assert!(access.revoked_keys().is_empty());

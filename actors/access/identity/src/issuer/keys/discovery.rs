@@ -104,7 +104,8 @@ pub(super) async fn fetch(issuer: &str, provider: &Provider) -> Result<Keys, Fai
     if matches!(provider, Provider::GitHub { .. }) {
         return Ok(of_github(&address));
     }
-    let (mut why, mut other_name) = (Vec::new(), None);
+    let mut why = Vec::new();
+    let mut other_name = None;
     for metadata_address in metadata_addresses(&address) {
         match get::<Metadata>(&metadata_address).await {
             Ok(metadata) if is_same_issuer(&metadata.issuer, issuer) => {
@@ -125,10 +126,11 @@ pub(super) async fn fetch(issuer: &str, provider: &Provider) -> Result<Keys, Fai
             }
             Ok(metadata) => {
                 let named = metadata.issuer;
-                let right = match named.contains('{') {
+                let right = if named.contains('{') {
                     // Microsoft Entra answers so for addresses that are not of one tenant.
-                    true => "the address of one tenant, with its ID".to_owned(),
-                    false => format!("{named:?}"),
+                    "the address of one tenant, with its ID".to_owned()
+                } else {
+                    format!("{named:?}")
                 };
                 other_name = Some(format!(
                     "oauth.issuer is {issuer:?}, but the server at this address reports the issuer {named:?}; \

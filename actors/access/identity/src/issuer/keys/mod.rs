@@ -154,9 +154,11 @@ impl IssuerKeys {
         if let Phase::Idle(timer) = &self.phase {
             timer.cancel();
         }
-        (self.phase, self.is_wanted) = (Phase::Fetching, false);
+        self.phase = Phase::Fetching;
+        self.is_wanted = false;
         self.known.send_modify(|known| known.is_held_back = false);
-        let (issuer, provider) = (self.issuer.clone(), self.provider.clone());
+        let issuer = self.issuer.clone();
+        let provider = self.provider.clone();
         ctx.spawn_to_self("fetch the keys", async move {
             // The actor waits for the message, also after a panic.
             let fetching = AssertUnwindSafe(fetch(&issuer, &provider)).catch_unwind();

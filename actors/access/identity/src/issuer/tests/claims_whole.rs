@@ -10,7 +10,8 @@ async fn with(name: &str, value: Value) -> Result<Principal, TokenError> {
     let signer = Signer::new("one");
     let server = Server::start(&[&signer]).await;
     let mut settings = server.settings();
-    (settings.role_claim, settings.group_claim) = (name.to_owned(), name.to_owned());
+    settings.role_claim = name.to_owned();
+    settings.group_claim = name.to_owned();
     let token = signer.sign(&server.claims_with(name, value));
     known_to(settings).await.authenticate(&token, "/mcp").await
 }

@@ -120,7 +120,8 @@ async fn the_version_of_the_engine_is_detected() {
 #[tokio::test]
 async fn a_token_that_ended_is_replaced_and_a_policy_is_respected() {
     let bed = Bed::new().await;
-    let (sources, served) = (bed.sources(), &bed.server.served);
+    let sources = bed.sources();
+    let served = &bed.server.served;
     read(&sources, TOKEN).await.unwrap();
     served.token.lock().clear();
     assert_eq!(read(&sources, "corp:apps/github#user").await.unwrap(), "x");
@@ -138,7 +139,8 @@ async fn a_token_that_ended_is_replaced_and_a_policy_is_respected() {
 #[tokio::test]
 async fn a_lease_is_renewed_before_it_ends() {
     let bed = Bed::new().await;
-    let (sources, served) = (bed.sources(), &bed.server.served);
+    let sources = bed.sources();
+    let served = &bed.server.served;
     served.lease_s.store(1, Ordering::SeqCst);
     read(&sources, TOKEN).await.unwrap();
     let refreshing = async {
@@ -160,7 +162,8 @@ async fn a_request_is_sent_again_when_the_server_lags_or_is_busy() {
 #[tokio::test]
 async fn the_last_value_is_used_while_the_server_is_sealed() {
     let bed = Bed::new().await;
-    let (sources, served) = (bed.sources(), &bed.server.served);
+    let sources = bed.sources();
+    let served = &bed.server.served;
     let mut settings = bed.settings();
     settings.stale_max = Duration::ZERO;
     let strict = SecretSources::new(vec![settings]).unwrap();
@@ -189,7 +192,8 @@ async fn the_last_value_is_used_while_the_server_is_sealed() {
 #[tokio::test]
 async fn another_value_is_announced() {
     let bed = Bed::new().await;
-    let (sources, served) = (bed.sources(), &bed.server.served);
+    let sources = bed.sources();
+    let served = &bed.server.served;
     let mut changes = sources.changes();
     read(&sources, TOKEN).await.unwrap();
     let missing = read(&sources, "corp:apps/late#token").await.unwrap_err();

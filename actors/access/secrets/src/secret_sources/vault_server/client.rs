@@ -56,9 +56,10 @@ impl Answer {
         let answer = serde_json::from_slice::<ErrorAnswer>(&self.body).ok();
         let errors = answer.map(|answer| answer.errors.join("\n")).unwrap_or_default();
         let reason: String = in_one_line(&errors).chars().take(REASON_CHARS_MAX).collect();
-        match reason.is_empty() {
-            true => format!("HTTP {status}"),
-            false => format!("HTTP {status} ({reason})"),
+        if reason.is_empty() {
+            format!("HTTP {status}")
+        } else {
+            format!("HTTP {status} ({reason})")
         }
     }
 
@@ -84,9 +85,10 @@ fn in_one_line(errors: &str) -> String {
 
 /// Adds what helps against an unknown authority.
 fn with_advice(reason: String) -> String {
-    match reason.contains("UnknownIssuer") {
-        true => format!("{reason}; set `ca_file` of the source to the PEM file of the certificate authority"),
-        false => reason,
+    if reason.contains("UnknownIssuer") {
+        format!("{reason}; set `ca_file` of the source to the PEM file of the certificate authority")
+    } else {
+        reason
     }
 }
 
@@ -186,7 +188,8 @@ impl VaultClient {
         let response = request.send().await;
         let lost = |reason: String| unavailable(&format!("the source did not respond ({reason})"));
         let response = response.map_err(|error| lost(with_advice(in_words(&error))))?;
-        let (status, headers) = (response.status(), response.headers().clone());
+        let status = response.status();
+        let headers = response.headers().clone();
         if status.is_redirection() {
             let reason = "the source redirects to another server; set `url` of the source to the address of the active \
                           server or of a load balancer";

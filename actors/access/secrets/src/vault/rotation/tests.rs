@@ -65,7 +65,9 @@ impl Bed {
             .map(|folder| Store::open(folder.path()).unwrap())
             .collect();
         troupe_store::replicated::testkit::join(&stores);
-        let (peers, mut vaults, mut roots) = (Arc::new(Peers::default()), Vec::new(), Vec::new());
+        let peers = Arc::new(Peers::default());
+        let mut vaults = Vec::new();
+        let mut roots = Vec::new();
         for (number, store) in stores.iter().enumerate() {
             let member = json!({
                 "id": format!("01ARZ3NDEKTSV4RRFFQ69G5FA{number}"), "name": format!("node-{number}"), "generation": 1,
@@ -77,10 +79,8 @@ impl Bed {
                 .0
                 .lock()
                 .push((serde_json::from_value(member).unwrap(), key.clone(), true));
-            let (system, key) = (
-                System::new(SystemConfig::default()),
-                key.with_peers(peers.clone()),
-            );
+            let system = System::new(SystemConfig::default());
+            let key = key.with_peers(peers.clone());
             let (vault, spec) = actor(&system, ActorPath::new("node/vault"), store, key, usize::MAX).unwrap();
             vaults.push(vault);
             roots.push(testkit::start(&system, vec![spec]).await.unwrap());
@@ -122,12 +122,14 @@ async fn only_the_file_of_a_member_has_the_new_key() {
     let passphrase = KeySource::Passphrase("correct horse battery".into());
     for (source, is_clear) in [(cluster_key(), true), (passphrase, false)] {
         let bed = Bed::start(1, source.clone()).await;
-        let (vault, file) = (&bed.vaults[0], bed.folders[0].path().join("vault.keys"));
+        let file = bed.folders[0].path().join("vault.keys");
+        let vault = &bed.vaults[0];
         vault
             .put(SecretName::new("mine/of/ada/mail/token").unwrap(), "hers".into())
             .await
             .unwrap();
-        let (text, listed) = (vault.seal_text("call", "waiting").unwrap(), vault.list());
+        let text = vault.seal_text("call", "waiting").unwrap();
+        let listed = vault.list();
         let rotation = vault.rotate_key().await.unwrap();
         assert_eq!(
             (

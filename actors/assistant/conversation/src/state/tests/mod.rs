@@ -78,7 +78,8 @@ fn call(tool: &str, arguments: Value, safe_to_repeat: bool) -> Response {
 }
 
 fn calls_of(planned: Vec<PlannedCall>) -> Response {
-    let (said, refused) = (String::new(), Vec::new());
+    let said = String::new();
+    let refused = Vec::new();
     Response::Calls {
         said,
         planned,

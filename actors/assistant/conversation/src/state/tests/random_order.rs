@@ -131,7 +131,10 @@ impl World {
         let has_changed = later.flat_map(|turn| &turn.calls).any(|call| call.may_change);
         let before = self.played.state.turns().rfind(|before| before.id < turn.id);
         let request = before.and_then(|turn| turn.approval.as_ref());
-        if let Some(request) = request.filter(|_| text == "yes" && !has_changed) {
+        if text == "yes"
+            && !has_changed
+            && let Some(request) = request
+        {
             let mail = request.calls[0].arguments["mail"].as_u64().unwrap();
             *self.agreed.entry(mail).or_default() += 1;
         }
@@ -142,7 +145,8 @@ impl World {
         let is_idle = self.played.state.running_turn().is_none();
         match *action {
             Action::Request { in_script } if is_idle => {
-                (self.requests, self.in_script) = (self.requests + 1, in_script);
+                self.requests = self.requests + 1;
+                self.in_script = in_script;
                 self.played.say(&format!("mail {}", self.requests))
             }
             Action::Replace { turn, edit } if is_idle => self.replace(turn, edit),
@@ -153,9 +157,10 @@ impl World {
                 if is_approved {
                     self.agree();
                 }
-                match is_message {
-                    true => self.played.say(if is_approved { "yes" } else { "no" }),
-                    false => self.played.decide(ApprovalChoice::of(is_approved)),
+                if is_message {
+                    self.played.say(if is_approved { "yes" } else { "no" })
+                } else {
+                    self.played.decide(ApprovalChoice::of(is_approved))
                 }
             }
             Action::Work if !self.work.is_empty() => self.work(),
@@ -199,7 +204,8 @@ proptest! {
             world.note_allowed();
             let effects = world.act(action);
             world.begin(effects);
-            let (live, stored) = (&world.played.state, world.played.crashed().state);
+            let live = &world.played.state;
+let stored = world.played.crashed().state;
             prop_assert!(live.turns().eq(stored.turns()));
             prop_assert_eq!(live.running_turn().is_some(), !world.work.is_empty(), "a running turn has work");
             for (mail, sent) in &world.sent {

@@ -106,7 +106,8 @@ fn polar(loudness: f32, phase: f32) -> Complex32 {
 
 /// A place in sound that is mirrored half a frame before its beginning and at its end.
 fn mirrored(at: usize, length: usize) -> usize {
-    let (margin, last) = (FRAME / 2, length - 1);
+    let margin = FRAME / 2;
+    let last = length - 1;
     match at.checked_sub(margin) {
         None => margin - at,
         Some(inside) if inside <= last => inside,
@@ -119,19 +120,22 @@ fn pulses(pitch_hz: &[f32]) -> Vec<f32> {
     let mut phase = 0.0_f64;
     let mut pulses = Vec::with_capacity(pitch_hz.len() * HOP);
     for frame in 0..pitch_hz.len() {
-        let (before, here) = (pitch_hz[frame.saturating_sub(1)], pitch_hz[frame]);
+        let before = pitch_hz[frame.saturating_sub(1)];
+        let here = pitch_hz[frame];
         let after = pitch_hz[(frame + 1).min(pitch_hz.len() - 1)];
         for sample in 0..HOP {
             let way = (sample as f32 + 0.5) / HOP as f32 - 0.5;
-            let pitch = match way < 0.0 {
-                true => before * -way + here * (1.0 + way),
-                false => here * (1.0 - way) + after * way,
+            let pitch = if way < 0.0 {
+                before * -way + here * (1.0 + way)
+            } else {
+                here * (1.0 - way) + after * way
             };
             let voiced = pitch.max(PITCH_HZ_MIN);
             phase = (phase + f64::from(voiced) / f64::from(SPOKEN_HZ)).fract();
-            pulses.push(match pitch > PITCH_HZ_MIN {
-                true => pulse(phase as f32 * TAU, (HARMONICS_HZ_MAX / voiced).floor() + 0.5),
-                false => 0.0,
+            pulses.push(if pitch > PITCH_HZ_MIN {
+                pulse(phase as f32 * TAU, (HARMONICS_HZ_MAX / voiced).floor() + 0.5)
+            } else {
+                0.0
             });
         }
     }
@@ -141,9 +145,10 @@ fn pulses(pitch_hz: &[f32]) -> Vec<f32> {
 /// The sum of `cos(h·phase)` for all harmonics h below `harmonics`.
 fn pulse(phase: f32, harmonics: f32) -> f32 {
     let below = 2.0 * (phase * 0.5).sin();
-    let sum = match below.abs() <= NEAR_ZERO {
-        true => harmonics,
-        false => (harmonics * phase).sin() / below,
+    let sum = if below.abs() <= NEAR_ZERO {
+        harmonics
+    } else {
+        (harmonics * phase).sin() / below
     };
     sum - 0.5
 }
@@ -169,7 +174,8 @@ mod tests {
     #[test]
     fn a_flat_spectrum_gives_the_pulses_back() {
         let frames = 20;
-        let (silent, even) = (vec![-40.0; BINS * frames], vec![0.0; BINS * frames]);
+        let silent = vec![-40.0; BINS * frames];
+        let even = vec![0.0; BINS * frames];
         let pitch_hz = vec![150.0; frames];
         let spectra = Spectra {
             harmonic: &even,

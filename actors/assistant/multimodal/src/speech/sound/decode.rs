@@ -90,9 +90,10 @@ impl Reading {
             damaged: 0,
         };
         while reading.track(format.as_mut())? {}
-        match reading.heard.is_empty() {
-            true => Err(SpeechError::Unreadable("the file contains no audio".to_owned())),
-            false => Ok(reading.heard),
+        if reading.heard.is_empty() {
+            Err(SpeechError::Unreadable("the file contains no audio".to_owned()))
+        } else {
+            Ok(reading.heard)
         }
     }
 
@@ -109,7 +110,8 @@ impl Reading {
                 "the codec of the file is not supported; send a WAV, MP3 or FLAC file".to_owned(),
             )
         })?;
-        let (id, stated) = (track.id, track.num_frames);
+        let id = track.id;
+        let stated = track.num_frames;
         let seconds_stated = stated
             .zip(parameters.sample_rate)
             .map(|(frames, rate)| frames / u64::from(rate.max(1)));
@@ -174,11 +176,12 @@ impl Reading {
                 .finish(&mut self.heard)
                 .map_err(SpeechError::Unreadable)?;
         }
-        let stated = stated.filter(|_| !is_endless);
+        let stated = if !is_endless { stated } else { None };
         let is_cut_off = stated.is_some_and(|stated| frames + u64::from(rate_hz / 4) < stated);
-        match is_cut_off && self.damaged == 0 {
-            true => Err(cut_off(frames, rate_hz)),
-            false => Ok(follows),
+        if is_cut_off && self.damaged == 0 {
+            Err(cut_off(frames, rate_hz))
+        } else {
+            Ok(follows)
         }
     }
 }
@@ -229,7 +232,8 @@ impl Decoder {
             }
             Self::Known(decoder) => match decoder.decode(packet) {
                 Ok(decoded) => {
-                    let (rate, channels) = (decoded.spec().rate(), decoded.spec().channels().count());
+                    let rate = decoded.spec().rate();
+                    let channels = decoded.spec().channels().count();
                     let mut samples = Vec::new();
                     decoded.copy_to_vec_interleaved(&mut samples);
                     Ok(Some((mono(&samples, channels), rate)))
@@ -244,13 +248,15 @@ impl Decoder {
 /// How many numbers the codebooks in these Vorbis headers declare. A codebook begins at any bit with `BCV`, its dimensions and its
 /// entries (Vorbis I specification, 3.2.1).
 fn codebook_numbers(headers: &[u8]) -> u64 {
-    let (mut window, mut numbers) = (0_u64, 0_u64);
+    let mut window = 0_u64;
+    let mut numbers = 0_u64;
     for bit in headers
         .iter()
         .flat_map(|byte| (0..8).map(move |at| (byte >> at) & 1))
     {
         window = (window >> 1) | (u64::from(bit) << 63);
-        let (dimensions, entries) = ((window >> 24) & 0xFFFF, window >> 40);
+        let dimensions = (window >> 24) & 0xFFFF;
+        let entries = window >> 40;
         // The decoder refuses larger ones, so these are other data that look like the mark.
         if window.to_le_bytes().starts_with(b"BCV") && dimensions <= 32 && entries <= 1 << 17 {
             numbers += dimensions * entries;

@@ -105,10 +105,8 @@ impl OpusFile {
     pub fn finish(mut self) -> opus_pure::Result<Vec<u8>> {
         // The encoder is some samples behind: silence brings them out, and the last page says where the sound ends in it.
         let behind = self.encoder.lookahead();
-        let (frame, ticks) = (
-            self.frame_samples(),
-            u64::from(RATE_HZ) / self.encoder.sample_rate() as u64,
-        );
+        let frame = self.frame_samples();
+        let ticks = u64::from(RATE_HZ) / self.encoder.sample_rate() as u64;
         let frames = (self.rest.len() + behind).div_ceil(frame).max(1);
         self.rest.resize(frames * frame, 0.0);
         let end = (self.samples + behind as u64) * ticks;

@@ -78,7 +78,8 @@ impl Resampler {
         }
         out.truncate(out.len() - (self.given - wanted));
         self.waiting.clear();
-        (self.taken, self.given) = (0, 0);
+        self.taken = 0;
+        self.given = 0;
         if let Some(fft) = &mut self.fft {
             fft.reset();
             self.lead = fft.output_delay();

@@ -21,7 +21,10 @@ async fn other_languages_are_recognised_and_understood() {
     let folder = models.join("../languages");
     let speech = Speech::new(vec![models, folder.clone()], None, None, None).unwrap();
     let list = std::fs::read_to_string(folder.join("spoken.tsv")).unwrap();
-    let (mut wrong, mut all, mut recognised, mut seconds) = (0, 0, 0, 0.0);
+    let mut wrong = 0;
+    let mut all = 0;
+    let mut recognised = 0;
+    let mut seconds = 0.0;
     let began = Instant::now();
     for row in list.lines() {
         let (file, text) = row.split_once('\t').unwrap();
@@ -33,7 +36,8 @@ async fn other_languages_are_recognised_and_understood() {
         seconds += heard.seconds;
         recognised += usize::from(heard.language.as_deref() == file.get(..2));
     }
-    let (languages, factor) = (list.lines().count(), began.elapsed().as_secs_f32() / seconds);
+    let languages = list.lines().count();
+    let factor = began.elapsed().as_secs_f32() / seconds;
     println!("{wrong} of {all} words, {recognised} of {languages} languages, {factor:.2} of the time");
     // Sound of a telephone, and some texts are not what is said.
     assert!(recognised * 10 >= languages * 9, "{recognised} of {languages}");

@@ -59,7 +59,8 @@ pub struct Written {
 impl Whisper {
     pub fn load(found: &InstalledModel) -> Result<Self, ModelError> {
         let published = Published::<Config>::read(found)?;
-        let (config, tokenizer) = (published.config, published.tokenizer()?);
+        let config = published.config;
+        let tokenizer = published.tokenizer()?;
         let signs = Signs::of(&tokenizer)
             .ok_or_else(|| published.wrong_tokens("the tokenizer lacks Whisper's special tokens"))?;
         let is_said = |token: u32| {
@@ -112,7 +113,8 @@ impl Whisper {
         writing.next(&mut self.decoder, signs.transcribe)?;
         let seconds = samples.len() as f32 / HEARD_HZ as f32;
         let tokens_max = TOKENS_MAX.min((seconds * TOKENS_PER_SECOND_MAX).ceil() as usize);
-        let (mut tokens, mut last) = (Vec::new(), signs.no_timestamps);
+        let mut tokens = Vec::new();
+        let mut last = signs.no_timestamps;
         while tokens.len() < tokens_max {
             // Who speaks has another sentence read before this one is done.
             if !is_wanted() {

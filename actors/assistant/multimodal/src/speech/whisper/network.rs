@@ -90,7 +90,8 @@ pub fn decoder(network: &mut Network<'_>, config: Config) -> Result<()> {
         let input = |name: String| network.input(&name, DataType::Float, &cache_shape(heads));
         names.map(input).collect()
     };
-    let (heard, before) = (given(Cache::Heard), given(Cache::Before));
+    let heard = given(Cache::Heard);
+    let before = given(Cache::Before);
     let after: Vec<String> = config.cache(Cache::After).collect();
     let of_layers = heard
         .chunks_exact(2)

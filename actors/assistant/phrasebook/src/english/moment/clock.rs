@@ -78,7 +78,10 @@ pub fn with_bare_hours(question: &str, mut found: Vec<ClockTime>, dates: &[Range
                 "to" | "until" | "till" | "and" | "-" | "–"
             )
         });
-        if let Some(hour) = hour.filter(|_| !is_taken && (is_first_of_two || is_beside_nothing_else(&span))) {
+        if let Some(hour) = hour
+            && !is_taken
+            && (is_first_of_two || is_beside_nothing_else(&span))
+        {
             found.push(ClockTime {
                 span,
                 hour,
@@ -147,7 +150,10 @@ pub fn clock_times(question: &str) -> Vec<ClockTime> {
     ];
     for (pattern, read) in readers {
         for captures in pattern.captures_iter(question) {
-            let (Some(whole), Some((hour, minute))) = (captures.get(0), read(&captures)) else {
+            let Some(whole) = captures.get(0) else {
+                continue;
+            };
+            let Some((hour, minute)) = read(&captures) else {
                 continue;
             };
             if found.iter().all(|known| !overlap(&known.span, &whole.range())) {

@@ -74,7 +74,10 @@ pub(super) fn moments(question: &str, now: &Zoned) -> Vec<Moment> {
     let mut found: Vec<Moment> = Vec::new();
     for (pattern, read) in readers {
         for captures in pattern.captures_iter(question) {
-            let (Some(whole), Some(moment)) = (captures.get(0), read(&captures, now)) else {
+            let Some(whole) = captures.get(0) else {
+                continue;
+            };
+            let Some(moment) = read(&captures, now) else {
                 continue;
             };
             let span = whole.range();
@@ -144,7 +147,8 @@ fn adjacent(captures: &Captures<'_>, now: &Zoned) -> Option<Moment> {
         "next" => amount,
         _ => -amount,
     };
-    let (today, shift) = (now.date(), amount.signum());
+    let today = now.date();
+    let shift = amount.signum();
     let monday = |date: Date| {
         date.checked_sub(i64::from(date.weekday().to_monday_zero_offset()).days())
             .ok()

@@ -84,7 +84,8 @@ impl Moment {
 
     /// Its day. If the year or the week is open, that is the nearest one from `start` on, or back.
     pub fn nearest(&self, start: Date, looks_back: bool) -> Option<Date> {
-        let (date, step) = (self.at.date(), if looks_back { -1 } else { 1_i8 });
+        let date = self.at.date();
+        let step = if looks_back { -1 } else { 1_i8 };
         match self.open {
             Open::Nothing => Some(date),
             Open::Week => start.nth_weekday(step.into(), date.weekday()).ok(),

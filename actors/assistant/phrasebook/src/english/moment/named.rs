@@ -19,7 +19,8 @@ const AFTER: [&str; 23] = [
 
 /// These dates with the days that the question names.
 pub fn with_named_days(question: &str, mut found: Vec<Moment>, now: &Zoned) -> Vec<Moment> {
-    let (today, looks_back) = (now.date(), tense::looks_back(question));
+    let today = now.date();
+    let looks_back = tense::looks_back(question);
     let words = phrases::words(question);
     for (name, _) in holidays::in_text(question, today) {
         let before = words.iter().rfind(|word| word.span.end <= name.start);

@@ -35,7 +35,8 @@ static PAST: LazyLock<Regex> = LazyLock::new(|| {
 
 pub(super) fn settled(question: &str, found: Vec<Moment>, now: &Zoned) -> Vec<Moment> {
     let mut moments = with_days_alone(question, found, now);
-    let (today, looks_back) = (now.date(), PAST.is_match(question));
+    let today = now.date();
+    let looks_back = PAST.is_match(question);
     for moment in moments.iter_mut().filter(|moment| moment.open == Open::Year) {
         let date = moment.at.date();
         if looks_back && date > today {
@@ -46,7 +47,10 @@ pub(super) fn settled(question: &str, found: Vec<Moment>, now: &Zoned) -> Vec<Mo
     }
     for second in 1..moments.len() {
         let (before, after) = moments.split_at_mut(second);
-        let (Some(first), Some(second)) = (before.last_mut(), after.first_mut()) else {
+        let Some(first) = before.last_mut() else {
+            continue;
+        };
+        let Some(second) = after.first_mut() else {
             continue;
         };
         let between = question.get(first.span.end..second.span.start);
@@ -63,7 +67,8 @@ pub(super) fn settled(question: &str, found: Vec<Moment>, now: &Zoned) -> Vec<Mo
 
 /// Where one of the two is certain, the other is the nearest before or after it.
 fn put_in_order(first: &mut Moment, second: &mut Moment, is_end_certain: bool, now: &Zoned) {
-    let (begin, end) = (first.at.date(), second.at.date());
+    let begin = first.at.date();
+    let end = second.at.date();
     match (first.open, second.open) {
         (Open::Year, Open::Nothing | Open::Year) if is_end_certain => {
             set_year(first, end.year(), now);

@@ -143,10 +143,11 @@ impl Sheet<'_> {
 
     /// The value that a mention gives an argument, and whether it needs a label to do so.
     fn value(&self, slot: &Slot<'_>, mention: &Mention) -> Option<(Value, bool)> {
-        let (text, required) = (self.question.text(&mention.words), slot.parameter.required);
+        let text = self.question.text(&mention.words);
+        let required = slot.parameter.required;
         let before = self.question.before(mention.words.start);
         let is_quoted = mention.kind == Kind::Quoted;
-        let quoted_shape = shape(text).filter(|_| is_quoted);
+        let quoted_shape = if is_quoted { shape(text) } else { None };
         let needs_label = match (slot.role, quoted_shape.as_ref().unwrap_or(&mention.kind)) {
             (Role::Choice, _) if mention.kind == Kind::Choice => {
                 let choice = slot
@@ -206,7 +207,8 @@ impl Sheet<'_> {
 
     /// How many words beside a mention name an argument.
     fn label(&self, slot: &Slot<'_>, mention: &Mention) -> usize {
-        let (question, start) = (self.question, mention.words.start);
+        let question = self.question;
+        let start = mention.words.start;
         let is_number = slot.role == Role::Number;
         let names = |at: usize| {
             let is_other = |at: &usize| {
@@ -280,10 +282,8 @@ impl Sheet<'_> {
                 let Some((value, needs_label)) = self.value(slot, mention) else {
                     continue;
                 };
-                let (label, before) = (
-                    self.label(slot, mention),
-                    self.question.before(mention.words.start),
-                );
+                let label = self.label(slot, mention);
+                let before = self.question.before(mention.words.start);
                 let is_opposed = match before {
                     "from" => slot.follows("to"),
                     "to" => slot.follows("from"),
@@ -337,7 +337,9 @@ impl Sheet<'_> {
 
     /// The free mentions of the same kind that go on from this one: "A, B and in C".
     fn joined<'m>(&self, first: &Mention, mentions: &'m [Mention]) -> Vec<&'m Mention> {
-        let (question, mut end, mut joined) = (self.question, first.words.end, Vec::new());
+        let question = self.question;
+        let mut end = first.words.end;
+        let mut joined = Vec::new();
         let preposition = question.before(first.words.start);
         for mention in mentions
             .iter()
@@ -367,7 +369,8 @@ impl Sheet<'_> {
         }: Pair,
         mentions: &[Mention],
     ) {
-        let (question, slot) = (self.question, &self.slots[number]);
+        let question = self.question;
+        let slot = &self.slots[number];
         let joined = self.joined(&mention, mentions);
         let has_and =
             |other: &Mention| (mention.words.end..other.words.start).any(|at| question.word(at) == "and");
@@ -401,7 +404,8 @@ impl Sheet<'_> {
     fn further(&mut self, mentions: &[Mention]) -> Vec<(usize, Value, String)> {
         let question = self.question;
         for (number, mention) in self.placed.clone() {
-            let (slot, joined) = (&self.slots[number], self.joined(&mention, mentions));
+            let slot = &self.slots[number];
+            let joined = self.joined(&mention, mentions);
             let commas = (mention.words.end..joined.last().map_or(0, |last| last.words.end))
                 .filter(|at| question.word(*at) == ",");
             let is_plain = match slot.role {
@@ -448,16 +452,21 @@ impl Sheet<'_> {
             let text = question.text(&mention.words);
             let path = text
                 .strip_prefix("https://github.com/")
-                .or(Some(text).filter(|_| mention.kind == Kind::Path))?;
+                .or(if mention.kind == Kind::Path {
+                    Some(text)
+                } else {
+                    None
+                })?;
             let (owner, name) = path.split_once('/')?;
             let is_file = name.contains('.') && !self.open(&[Role::Path]).is_empty();
             (!owner.is_empty() && !name.is_empty() && !name.contains('/') && !is_file)
                 .then(|| (mention.clone(), owner, name))
         };
         let found: Vec<_> = question.mentions.iter().filter_map(parts).collect();
-        let ([(mention, owner, name)], &[slot]) =
-            (found.as_slice(), self.open(&[Role::Repository]).as_slice())
-        else {
+        let [(mention, owner, name)] = found.as_slice() else {
+            return;
+        };
+        let &[slot] = self.open(&[Role::Repository]).as_slice() else {
             return;
         };
         match self.open(&[Role::Owner]).first() {

@@ -47,10 +47,8 @@ impl Profile {
             .split(". ")
             .next()
             .unwrap_or_default();
-        let (title, server) = (
-            tool.title.as_deref().unwrap_or_default(),
-            analysis::terms(&tool.server),
-        );
+        let title = tool.title.as_deref().unwrap_or_default();
+        let server = analysis::terms(&tool.server);
         let head = analysis::index_terms(&format!("{} {title} {} {first}", tool.name, tool.server));
         let mut name = analysis::terms(&tool.name);
         let is_telling = |term: &String| !WORDS.generic.has_term(term) && !WORDS.looking.has_term(term);
@@ -58,7 +56,8 @@ impl Profile {
             name.retain(|term| !server.contains(term));
         }
         // In `pay_order` and "Pays an order", "order" is a noun.
-        let (named, described) = (words(&tool.name), words(first));
+        let named = words(&tool.name);
+        let described = words(first);
         let is_verb = |word: &&String| is_changing(word) || word.strip_suffix('s').is_some_and(is_changing);
         let joined = described
             .windows(2)

@@ -179,7 +179,8 @@ impl<'a> Question<'a> {
     }
 
     fn find_values(&mut self) {
-        let (sentence, count) = (self.sentence, self.count());
+        let sentence = self.sentence;
+        let count = self.count();
         if let Some(start) = self.statement() {
             self.add(start..count, Kind::Sql);
         }
@@ -189,7 +190,8 @@ impl<'a> Question<'a> {
         for at in (0..count).filter(|at| sentence.words[*at].is_quoted) {
             self.add(at..at + 1, Kind::Quoted);
         }
-        let (text, now) = (&sentence.text, &sentence.now);
+        let text = &sentence.text;
+        let now = &sentence.now;
         let days = moment::with_named_days(text, moment::moments(text, now), now);
         let spans: Vec<_> = days.iter().map(|day| day.span.clone()).collect();
         for day in days {
@@ -205,7 +207,9 @@ impl<'a> Question<'a> {
         }
         for at in 0..count {
             let is_zone = |mention: &Mention| mention.words.contains(&at);
-            if let Some(kind) = shape(self.word(at)).filter(|_| !self.mentions.iter().any(is_zone)) {
+            if let Some(kind) = shape(self.word(at))
+                && !self.mentions.iter().any(is_zone)
+            {
                 self.add(at..at + 1, kind);
             }
         }
@@ -243,7 +247,8 @@ impl<'a> Question<'a> {
                 && self.word(at) != "i"
                 && self.text(&(at..at + 1)).starts_with(char::is_uppercase)
         };
-        let (mut names, mut at) = (Vec::new(), 0);
+        let mut names = Vec::new();
+        let mut at = 0;
         while let Some(start) = (at..self.count()).find(|at| is_capital(*at)) {
             at = start + 1;
             while is_capital(at) || (WORDS.joining.has(self.word(at)) && is_capital(at + 1)) {

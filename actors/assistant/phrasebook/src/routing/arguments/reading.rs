@@ -60,7 +60,8 @@ pub struct Reading {
 
 impl Reading {
     pub fn of(question: &Question<'_>, tool: &ToolDocument, known: &Known) -> Self {
-        let (profile, input_schema) = (Profile::of(tool), tool.input_schema.read());
+        let profile = Profile::of(tool);
+        let input_schema = tool.input_schema.read();
         let mut slots = Slot::all(&input_schema, tool);
         for slot in &mut slots {
             slot.parameter.required |= known.asked.iter().any(|name| name == slot.parameter.name);
@@ -120,7 +121,8 @@ impl Reading {
     }
 
     fn weigh(&mut self, sheet: &Sheet<'_>, tool: &ToolDocument, known: &Known) {
-        let (question, profile) = (sheet.question, sheet.profile);
+        let question = sheet.question;
+        let profile = sheet.profile;
         let plain = (0..question.count()).filter(|at| {
             !sheet.taken[*at]
                 && question
@@ -154,7 +156,8 @@ impl Reading {
                 && !term.starts_with(char::is_numeric)
         });
         let (named, unsaid): (Vec<_>, Vec<_>) = telling.partition(|term| is_among(term, &said));
-        (self.has_verb, self.acts) = (sheet.has_verb(), profile.acts);
+        self.has_verb = sheet.has_verb();
+        self.acts = profile.acts;
         self.named = named.iter().filter(|term| profile.is_subject(term)).count();
         self.unsaid = unsaid
             .iter()
@@ -174,35 +177,41 @@ impl Reading {
 
     /// Adds what the conversation and the schema give, and notes what is left over on both sides.
     fn complete(&mut self, sheet: &mut Sheet<'_>, known: &Known) {
-        let (question, slots) = (sheet.question, sheet.slots);
+        let question = sheet.question;
+        let slots = sheet.slots;
         let open_zones = sheet.open(&[Role::Zone]);
         let is_placed = |run: &Range<usize>| {
             matches!(question.before(run.start), "in" | "for" | "to")
                 && question.value_at(run.start).is_none()
         };
-        let lost = runs(sheet)
-            .into_iter()
-            .find(is_placed)
-            .filter(|_| slots.iter().all(|slot| slot.role != Role::DateTime));
-        self.unknown_place = lost
-            .filter(|_| !open_zones.is_empty())
-            .map(|run| question.text(&run).to_owned());
+        let lost = if slots.iter().all(|slot| slot.role != Role::DateTime) {
+            runs(sheet).into_iter().find(is_placed)
+        } else {
+            None
+        };
+        self.unknown_place = if !open_zones.is_empty() {
+            lost.map(|run| question.text(&run).to_owned())
+        } else {
+            None
+        };
         for (number, slot) in slots.iter().enumerate() {
-            let (name, is_lost) = (
-                slot.parameter.name,
-                self.unknown_place.is_some() && open_zones.contains(&number),
-            );
+            let name = slot.parameter.name;
+            let is_lost = self.unknown_place.is_some() && open_zones.contains(&number);
             if sheet.values[number].is_none() && slot.parameter.required && !is_lost {
                 // A result calls its `issue_number` just `number`.
-                let own = slot
-                    .words
-                    .last()
-                    .filter(|_| slot.terms.iter().any(|term| known.about.contains(term)));
+                let own = if slot.terms.iter().any(|term| known.about.contains(term)) {
+                    slot.words.last()
+                } else {
+                    None
+                };
                 let earlier = known.earlier.get(name).or_else(|| known.earlier.get(own?));
                 // The same default for both zones would answer another question.
-                let default = slot
-                    .default()
-                    .filter(|_| known.asked.is_empty() && (slot.role != Role::Zone || open_zones.len() == 1));
+                let default = if known.asked.is_empty() && (slot.role != Role::Zone || open_zones.len() == 1)
+                {
+                    slot.default()
+                } else {
+                    None
+                };
                 let earlier = earlier.map(|value| (value.clone(), ValueSource::Conversation));
                 sheet.values[number] = earlier.or(default.map(|value| (value, ValueSource::Default)));
             }

@@ -45,9 +45,10 @@ impl Sheet<'_> {
     }
 
     pub fn set(&mut self, slot: usize, value: Value, words: Range<usize>) {
-        let value = match self.slots[slot].is_list() && !value.is_array() {
-            true => Value::Array(vec![value]),
-            false => value,
+        let value = if self.slots[slot].is_list() && !value.is_array() {
+            Value::Array(vec![value])
+        } else {
+            value
         };
         self.values[slot] = Some((value, ValueSource::Said(self.question.text(&words).to_owned())));
         let introduces = words.start > 0 && self.slots[slot].follows(self.question.word(words.start - 1));
@@ -75,7 +76,8 @@ impl Sheet<'_> {
 
     /// Whether the verb of the request says what the tool does.
     pub fn has_verb(&self) -> bool {
-        let (question, profile) = (self.question, self.profile);
+        let question = self.question;
+        let profile = self.profile;
         let is_chosen = |(_, mention): &(usize, Mention)| {
             mention.kind == Kind::Choice && mention.words.start == question.lead
         };
@@ -108,7 +110,8 @@ impl Sheet<'_> {
             }
         }
         let has_place = |at: usize| {
-            let (question, word) = (self.question, self.question.word(at));
+            let question = self.question;
+            let word = self.question.word(at);
             match question.value_at(at).map(|mention| &mention.kind) {
                 Some(Kind::Day(_)) => {
                     word == "today" && self.profile.head.iter().any(|term| term == "current")

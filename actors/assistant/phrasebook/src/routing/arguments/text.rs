@@ -16,9 +16,10 @@ impl Sheet<'_> {
     pub fn free_text(&mut self) -> Option<()> {
         let mut open = self.open(&[Role::Prose, Role::Text, Role::Place, Role::Code]);
         open.retain(|slot| self.slots[*slot].parameter.required && self.slots[*slot].default().is_none());
-        let (&[slot], mut loose) = (open.as_slice(), self.loose()) else {
+        let &[slot] = open.as_slice() else {
             return None;
         };
+        let mut loose = self.loose();
         while loose.pop_if(|at| self.is_open_time(*at)).is_some() {}
         let words = *loose.first()?..loose.last()? + 1;
         // Such an argument has a syntax of its own.
@@ -77,7 +78,10 @@ impl Sheet<'_> {
         // Only "with" and "about" go on after another value: "lunch on Friday with Tom".
         let mut pieces = Vec::new();
         for run in words.collect::<Vec<_>>().split(|at| self.taken[*at]) {
-            let (Some(&start), Some(&last)) = (run.first(), run.last()) else {
+            let Some(&start) = run.first() else {
+                continue;
+            };
+            let Some(&last) = run.last() else {
                 continue;
             };
             let is_cut = self.taken.get(last + 1) == Some(&true);
@@ -94,10 +98,8 @@ impl Sheet<'_> {
     fn text_start(&self, slot: usize, first_loose: usize) -> usize {
         let question = self.question;
         let is_request = |at: usize| {
-            let (word, is_capital) = (
-                question.word(at),
-                question.text(&(at..at + 1)).starts_with(char::is_uppercase),
-            );
+            let word = question.word(at);
+            let is_capital = question.text(&(at..at + 1)).starts_with(char::is_uppercase);
             let is_repeated =
                 (question.lead..at).any(|earlier| question.terms[earlier] == question.terms[at]);
             let is_verb = is_changing(word) && word != "new" && !self.is_in(at, &self.profile.name);
@@ -117,7 +119,8 @@ impl Sheet<'_> {
 
     /// The text runs to the end, or to the preposition before a value or before "my list".
     fn text_end(&self, loose_end: usize) -> usize {
-        let (question, count) = (self.question, self.question.count());
+        let question = self.question;
+        let count = self.question.count();
         let is_value = |at: &usize| self.taken[*at] || self.is_open_time(*at);
         let Some(other) = (loose_end..count).find(|at| is_value(at) || self.is_subject(*at)) else {
             return count;

@@ -17,7 +17,8 @@ impl Sheet<'_> {
     /// `started` is the start that an earlier message has given: "until 11" is on its day.
     pub fn times(&mut self, started: Option<&Zoned>) -> Option<()> {
         let question = self.question;
-        let (mut days, mut clocks) = (Vec::new(), Vec::new());
+        let mut days = Vec::new();
+        let mut clocks = Vec::new();
         for Mention { words, kind } in &question.mentions {
             match kind {
                 Kind::Day(day) => days.push((&**day, words.clone())),
@@ -36,7 +37,8 @@ impl Sheet<'_> {
         }
         let open = self.open(&[Role::Date, Role::DateTime]).into_iter();
         let (ends, starts): (Vec<usize>, Vec<usize>) = open.partition(|slot| self.slots[*slot].follows("to"));
-        let (start, end) = (only(self.foremost(starts)), only(self.foremost(ends)));
+        let start = only(self.foremost(starts));
+        let end = only(self.foremost(ends));
         if self.slots[start.or(end)?].role == Role::Date {
             clocks.clear();
         }
@@ -44,7 +46,7 @@ impl Sheet<'_> {
         let mut begin = started.cloned();
         match (days.as_slice(), clocks.as_slice()) {
             ([], []) => {
-                if let Some(hour) = moment::hour_alone(question.sentence.whole()).filter(|_| is_reply) {
+                if is_reply && let Some(hour) = moment::hour_alone(question.sentence.whole()) {
                     return self.set_time(
                         end?,
                         started?.date(),
@@ -63,7 +65,8 @@ impl Sheet<'_> {
                 return self.set_time(end, last.last_day(), time(last, END_OF_DAY), last_words);
             }
             ([(day, day_words)], [(time, words), later @ ..]) if day.is_day && later.len() < 2 => {
-                let (slot, date) = (start.or(end.filter(|_| is_reply))?, day.at.date());
+                let slot = start.or(if is_reply { end } else { None })?;
+                let date = day.at.date();
                 self.set_time(slot, date, *time, day_words);
                 self.taken[words.clone()].fill(true);
                 if let [(until, words)] = later {
@@ -133,7 +136,8 @@ impl Sheet<'_> {
     }
 
     fn set_time(&mut self, slot: usize, date: Date, time: Time, words: &Range<usize>) -> Option<()> {
-        let (at, described) = (self.at(date, time)?, &self.slots[slot].described);
+        let at = self.at(date, time)?;
+        let described = &self.slots[slot].described;
         let text = match self.slots[slot].role {
             Role::Date => date.to_string(),
             _ if described.contains("dd hh:mm:ss") => at.strftime("%F %T").to_string(),

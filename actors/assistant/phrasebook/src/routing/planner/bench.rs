@@ -121,7 +121,8 @@ pub async fn run(lines: &[ToolLine], planner: &dyn Planner, within: Duration) ->
     let context = PlanContext::default();
     let mut times = Vec::new();
     let mut outcomes = Vec::new();
-    let (mut misses, mut fallbacks) = (Vec::new(), 0);
+    let mut misses = Vec::new();
+    let mut fallbacks = 0;
     for line in lines {
         let tool = document(line);
         for pair in &line.questions {
@@ -291,7 +292,8 @@ mod tests {
         let lines: Vec<ToolLine> =
             parse_lines(include_str!("../../../../../../tests/arguments/pairs.jsonl")).unwrap();
         let report = run(&lines, &RulesPlanner, Duration::from_secs(1)).await;
-        let (tuning, kept) = (report.tuning, report.kept);
+        let tuning = report.tuning;
+        let kept = report.kept;
         assert_eq!((tuning.questions, kept.questions), (100, 100));
         assert!(
             tuning.right >= TUNING_RIGHT_MIN && kept.right >= KEPT_RIGHT_MIN,

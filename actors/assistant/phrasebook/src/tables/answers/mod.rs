@@ -50,11 +50,9 @@ impl Finding {
     /// The text with the notes of the table. Follow-ups are about the selected rows.
     pub fn new(table: &Table<'_>, selection: &Selection, text: String, rows: &Rows) -> Self {
         let mut memo = Memo::default();
-        let (from, columns, conditions) = (
-            table.from.clone(),
-            table.columns.clone(),
-            selection.conditions.clone(),
-        );
+        let from = table.from.clone();
+        let columns = table.columns.clone();
+        let conditions = selection.conditions.clone();
         memo.keep(
             SUBJECT,
             &Last {
@@ -104,11 +102,9 @@ impl Finding {
         let (first, rest) = self
             .text
             .split_at(self.text.find('\n').unwrap_or(self.text.len()));
-        let (mut text, mut sources, mut reads) = (
-            format!("{first} [1]{rest}"),
-            format!("[1] {}", escape_markdown(origin)),
-            self.reads,
-        );
+        let mut text = format!("{first} [1]{rest}");
+        let mut sources = format!("[1] {}", escape_markdown(origin));
+        let mut reads = self.reads;
         for (number, (origin, other)) in (2..).zip(others) {
             let result: Vec<_> = other
                 .text

@@ -127,13 +127,18 @@ pub fn with_operators(table: &Table<'_>, sentence: &Sentence, hints: &Hints) -> 
                     .position(|token| !token.is("be sum first last count"))?,
         )
     });
-    let noun = noun.filter(|_| table.is_alone && names::is_untitled(table));
+    let noun = if table.is_alone && names::is_untitled(table) {
+        noun
+    } else {
+        None
+    };
     if noun.is_some_and(|at| tokens[at].rank == Rank::PartOfValue) {
         // The word may mean these values, or all rows.
         return Err(Miss::Unfit);
     }
     if let Some(noun) = noun.filter(|at| tokens[*at].is("unknown") && !tokens[at - 1].is("be")) {
-        (tokens[noun].tag, tokens[noun].is_title) = ("title", true);
+        tokens[noun].tag = "title";
+        tokens[noun].is_title = true;
     }
     // In "the most bronze medals", the noun behind the column says what the column counts.
     for at in 2..tokens.len() {
@@ -195,11 +200,15 @@ pub fn with_operators(table: &Table<'_>, sentence: &Sentence, hints: &Hints) -> 
     let mut selection = reading::conditions(table, sentence, hints, selection)
         .map_err(|miss| if is_about_table { miss } else { Miss::Unfit })?;
     // The status of a row answers "is it ready?" also if no row is.
-    let status = only(table.called(&names::list("state")))
-        .filter(|_| selection.tokens.first().is_some_and(|token| token.is("be")));
+    let status = if selection.tokens.first().is_some_and(|token| token.is("be")) {
+        only(table.called(&names::list("state")))
+    } else {
+        None
+    };
     let last = selection.tokens.last_mut().filter(|token| token.is("state"));
     if let Some((token, status)) = last.zip(status) {
-        (token.tag, token.columns) = ("column", vec![status]);
+        token.tag = "column";
+        token.columns = vec![status];
     }
     let mut free = selection.tokens.iter().filter(|token| !token.is_used);
     if let Some(token) = free
@@ -224,7 +233,8 @@ pub fn with_operators(table: &Table<'_>, sentence: &Sentence, hints: &Hints) -> 
 
 /// Whether an unknown word is the verb between a subject and a value: "who *bakes* the bread?", "how much gas did we *burn*?"
 fn is_verb(tokens: &[Token], at: usize, sentence: &Sentence) -> bool {
-    let (token, before) = (&tokens[at], &tokens[..at]);
+    let token = &tokens[at];
+    let before = &tokens[..at];
     let word = sentence.written(token.words.clone());
     if !token.is("unknown")
         || !word.chars().all(char::is_lowercase)

@@ -24,7 +24,10 @@ impl Reader<'_> {
 
     pub fn number(&mut self, at: usize, token: &Token) -> Result<Condition, Miss> {
         let tokens = &self.found.tokens;
-        let (mut first, mut last, mut unit, mut implied) = (at, at, token.unit, Vec::new());
+        let mut first = at;
+        let mut last = at;
+        let mut unit = token.unit;
+        let mut implied = Vec::new();
         let operator = at.checked_sub(1).map(|before| &tokens[before]);
         let mut test = None;
         match (operator, &tokens[at + 1..]) {
@@ -33,11 +36,14 @@ impl Reader<'_> {
                     && and.is("and")
                     && !upper.number.is_empty() =>
             {
-                (first, last, unit) = (at - 1, at + 2, unit.or(upper.unit));
+                first = at - 1;
+                last = at + 2;
+                unit = unit.or(upper.unit);
                 test = Some(format!("between {} and {}", token.number, upper.number));
             }
             (Some(operator), _) if operator.is("compare") => {
-                (first, implied) = (at - 1, operator.names[1..].to_vec());
+                first = at - 1;
+                implied = operator.names[1..].to_vec();
                 test = Some(format!("{} {}", operator.names[0], token.number));
             }
             (_, [bound, ..]) if bound.is("bound") => {
@@ -105,13 +111,11 @@ impl Reader<'_> {
         let at = one_of(self.table, &columns)?;
         let column = &self.table.columns[at];
         if !has_unit(&at) && !column.unit.is_empty() {
-            let (words, own) = (
-                escape_markdown(
-                    self.sentence
-                        .written(token.words.start..self.found.tokens[last].words.end),
-                ),
-                escape_markdown(&column.unit),
+            let words = escape_markdown(
+                self.sentence
+                    .written(token.words.start..self.found.tokens[last].words.end),
             );
+            let own = escape_markdown(&column.unit);
             return Err(Miss::Unclear(format!(
                 "I cannot compare “{words}” with “{}”, which is in {own}.",
                 column.said()

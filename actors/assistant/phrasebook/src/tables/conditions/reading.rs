@@ -187,10 +187,8 @@ impl Reader<'_> {
             one_of(self.table, &columns)?;
         }
         // "Tea" beside "Green tea" and "Black tea" may be one value or three.
-        let (words, is_quoted) = (
-            names::keys(self.written(token)),
-            self.sentence.words[token.words.start].is_quoted,
-        );
+        let words = names::keys(self.written(token));
+        let is_quoted = self.sentence.words[token.words.start].is_quoted;
         let has_them = |value: &&String| {
             names::keys(value)
                 .windows(words.len().max(1))
@@ -215,7 +213,8 @@ impl Reader<'_> {
             .zip(&token.values)
             .filter(|(column, _)| columns.contains(column));
         let condition = |(at, values): (&usize, &Vec<String>)| {
-            let (mut condition, column) = (among(self.table, *at, values), &self.table.columns[*at]);
+            let mut condition = among(self.table, *at, values);
+            let column = &self.table.columns[*at];
             // The survey has not read all values that may have these words.
             if column.values.len() < column.distinct && token.rank < Rank::Value {
                 let words = literal(&format!(" {} ", self.written(token).to_lowercase()));
@@ -245,7 +244,8 @@ impl Reader<'_> {
             .iter_mut()
             .filter(|token| token.is("next"))
             .for_each(|token| token.is_used = true);
-        let (from, sql) = (&self.table.from, &condition.sql);
+        let from = &self.table.from;
+        let sql = &condition.sql;
         Some(Condition {
             sql: format!("{ROW} = (SELECT max({ROW}) {step} FROM {from} WHERE {sql} HAVING count(*) = 1)"),
             said: format!(
@@ -304,8 +304,10 @@ impl Reader<'_> {
     /// A column as a condition: "paid orders", "no days left", "without a phone".
     fn flag(&self, at: usize, token: &Token) -> Option<Condition> {
         let index = *only(&token.columns)?;
-        let (column, tokens) = (&self.table.columns[index], &self.found.tokens);
-        let (yes, no) = (names::list("yes"), names::list("no"));
+        let column = &self.table.columns[index];
+        let tokens = &self.found.tokens;
+        let yes = names::list("yes");
+        let no = names::list("no");
         let is_in = |list: &[&str], value: &String| list.contains(&value.to_lowercase().as_str());
         let has_marks = !column.values.is_empty()
             && column

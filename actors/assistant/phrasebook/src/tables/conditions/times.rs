@@ -60,7 +60,8 @@ impl Point {
                 .entry("month", sentence, at)
                 .and_then(|(month, end)| Some((month.parse().ok()?, end)))
         };
-        let (at, today) = (past(at, &["the"]), sentence.now.date());
+        let at = past(at, &["the"]);
+        let today = sentence.now.date();
         let mut ends = (at + 1..=sentence.words.len().min(at + NAME_WORDS_MAX)).rev();
         let is_written_date =
             word(at).starts_with(char::is_numeric) && word(at).matches(['-', '.']).count() == 2;
@@ -80,7 +81,8 @@ impl Point {
                     sentence.written(at..end)
                 );
                 let moment = values::moment(&text, &sentence.now)?;
-                let (first, last) = (moment.first_day(), moment.last_day());
+                let first = moment.first_day();
+                let last = moment.last_day();
                 return Some((
                     Self {
                         year: Some(first.year()),
@@ -186,7 +188,8 @@ impl Time {
     fn days(&self, year: i16) -> Option<Period> {
         let [from, to] = &self.ends;
         let year = self.year().unwrap_or(year);
-        let (first, last) = (from.in_year(year)?[0], to.in_year(year)?[1]);
+        let first = from.in_year(year)?[0];
+        let last = to.in_year(year)?[1];
         Some(match (first <= last, to.year) {
             (true, _) => Period { first, last },
             (false, Some(_)) => Period {
@@ -217,9 +220,10 @@ impl Time {
         let today = sentence.now.date();
         let mut years =
             (today.year() - 4..=today.year() + 4).filter_map(|year| Some((year, self.days(year)?)));
-        let (year, _) = match tense::looks_back(sentence.whole()) || self.relation == "since" {
-            true => years.rfind(|(_, days)| days.first <= today || self.year().is_some()),
-            false => years.find(|(_, days)| days.last >= today || self.year().is_some()),
+        let (year, _) = if tense::looks_back(sentence.whole()) || self.relation == "since" {
+            years.rfind(|(_, days)| days.first <= today || self.year().is_some())
+        } else {
+            years.find(|(_, days)| days.last >= today || self.year().is_some())
         }?;
         self.period(year)
     }
@@ -239,9 +243,12 @@ impl Time {
         // For rows that last, a range of days is the next one, and so is a day on which something shall be free.
         let is_one_day = self.days(2000).is_some_and(|days| days.first == days.last);
         let is_in_table = is_of_months || hints.until.is_none() || (is_one_day && !hints.keeps_period);
-        let Some((first, last)) = ends.filter(|_| self.year().is_none() && is_in_table) else {
+        let Some((first, last)) = ends else {
             return self.by_tense(sentence).ok_or(Miss::Unfit);
         };
+        if self.year().is_some() || !is_in_table {
+            return self.by_tense(sentence).ok_or(Miss::Unfit);
+        }
         let overlaps = |year: &i16| {
             self.days(*year)
                 .is_some_and(|days| days.first <= last && days.last >= first)
@@ -287,7 +294,7 @@ impl Time {
             said: format!("{}: {}", column.said(), escape_markdown(said)),
             column: Some(*at),
         });
-        if let Some(condition) = of_year.clone().filter(|_| is_of_years) {
+        if is_of_years && let Some(condition) = of_year.clone() {
             return Ok(vec![condition]);
         }
         let times = |column: &Column| {
@@ -313,7 +320,8 @@ impl Time {
                 .then(Vec::new)
                 .ok_or(Miss::Unfit);
         };
-        let (mut values, mut found_years) = (Vec::new(), Vec::new());
+        let mut values = Vec::new();
+        let mut found_years = Vec::new();
         for (value, time) in table.columns[at].values.iter().zip(&times) {
             let year = time.year().or(self.year()).unwrap_or(period.first.year());
             let (own, asked) = time.period(year).zip(self.period(year)).ok_or(Miss::Unfit)?;
@@ -341,7 +349,7 @@ impl Time {
             ..among(table, at, &values)
         };
         Ok(std::iter::once(of_values)
-            .chain(of_year.filter(|_| self.year().is_some()))
+            .chain(if self.year().is_some() { of_year } else { None })
             .collect())
     }
 }

@@ -115,7 +115,8 @@ pub fn read(table: &Table<'_>, sentence: &Sentence, taken: &[Range<usize>]) -> V
             .collect(),
         values: values.collect(),
     };
-    let (mut tokens, mut at) = (Vec::new(), 0);
+    let mut tokens = Vec::new();
+    let mut at = 0;
     while let Some(word) = sentence.words.get(at) {
         let end = taken
             .iter()
@@ -129,10 +130,11 @@ pub fn read(table: &Table<'_>, sentence: &Sentence, taken: &[Range<usize>]) -> V
         };
         at = token.words.end;
         // "unpaid" is "not paid".
-        let opposite = word
-            .lower
-            .strip_prefix("un")
-            .filter(|_| token.is("unknown state"));
+        let opposite = if token.is("unknown state") {
+            word.lower.strip_prefix("un")
+        } else {
+            None
+        };
         let opposite =
             opposite.and_then(|rest| read(table, &Sentence::exact(rest, &sentence.now), &[]).pop());
         match opposite.filter(|rest| rest.is("column value")) {
@@ -158,7 +160,9 @@ fn is_building(tag: &str) -> bool {
 
 impl Reader<'_> {
     fn best(&self, at: usize, end: usize) -> Token {
-        let (word, title, meant) = (self.word(at), self.title(at), self.meant(at));
+        let word = self.word(at);
+        let title = self.title(at);
+        let meant = self.meant(at);
         let verb_end = word
             .as_ref()
             .filter(|word| word.is("verb"))
@@ -193,11 +197,11 @@ impl Reader<'_> {
                     .columns
                     .iter()
                     .all(|at| !self.table.columns[*at].is_measure()));
-        let next = self
-            .sentence
-            .words
-            .get(best.words.end)
-            .filter(|_| is_named && best.words.end < end);
+        let next = if is_named && best.words.end < end {
+            self.sentence.words.get(best.words.end)
+        } else {
+            None
+        };
         best.words.end += usize::from(
             next.is_some_and(|next| matches!(&*next.lower, "number" | "numbers" | "name" | "names")),
         );
@@ -220,7 +224,8 @@ impl Reader<'_> {
     }
 
     fn title(&self, at: usize) -> Option<Token> {
-        let (title, formats) = (names::stems(&self.table.title), names::list("format"));
+        let title = names::stems(&self.table.title);
+        let formats = names::list("format");
         let mut stems = self.stems[at]
             .iter()
             .filter(|stem| {
@@ -257,8 +262,11 @@ impl Reader<'_> {
         } else {
             None
         };
-        let long = values::number(self.sentence.written(start..start + 2))
-            .filter(|_| start + 2 <= self.sentence.words.len());
+        let long = if start + 2 <= self.sentence.words.len() {
+            values::number(self.sentence.written(start..start + 2))
+        } else {
+            None
+        };
         let (number, end) = long
             .map(|number| (number, start + 2))
             .or_else(|| Some((values::number(digits)?, start + 1)))?;
@@ -275,16 +283,21 @@ impl Reader<'_> {
     fn time(&self, at: usize) -> Option<Token> {
         let (time, end) = Time::read(self.sentence, at).filter(|(_, end)| self.unit(*end).is_none())?;
         let word = &self.sentence.words[at].lower;
-        let number = self
-            .number(end - 1)
-            .map(|token| token.number)
-            .filter(|_| end == at + 1);
+        let number = if end == at + 1 {
+            self.number(end - 1).map(|token| token.number)
+        } else {
+            None
+        };
         if word == "over" && self.number(at + 1).is_some() {
             return None;
         }
         // A table may have a column for each month or year.
         let is_it = |(_, column): &(usize, &Column)| {
-            let own = Time::of(&column.name, &self.sentence.now).filter(|_| column.kind == Kind::Number);
+            let own = if column.kind == Kind::Number {
+                Time::of(&column.name, &self.sentence.now)
+            } else {
+                None
+            };
             own.is_some_and(|own| {
                 [own.year(), time.year(), Some(2000)]
                     .iter()
@@ -428,9 +441,10 @@ impl Reader<'_> {
             return self.among(at..end, &names::split(values));
         }
         let group = |end| Some((names::group("country", self.sentence.written(at..end))?, end));
-        let (group, end) = group(at + 2)
-            .or_else(|| group(at + 1))
-            .filter(|_| !self.is_small[at])?;
+        let (group, end) = group(at + 2).or_else(|| group(at + 1))?;
+        if self.is_small[at] {
+            return None;
+        }
         self.among(at..end, &group)
     }
 
@@ -443,7 +457,13 @@ impl Reader<'_> {
         let is_title = long.iter().any(|name| names::has(&title, name));
         let columns = names::first_called(self.table, &long, |_| true);
         match (columns.is_empty(), is_title) {
-            (true, false) => self.among(at..end, &meant).filter(|_| long.len() < meant.len()),
+            (true, false) => {
+                if long.len() < meant.len() {
+                    self.among(at..end, &meant)
+                } else {
+                    None
+                }
+            }
             (is_empty, _) => Some(Token {
                 columns,
                 is_title,

@@ -15,7 +15,8 @@ pub async fn answer(mut question: Question<'_>, at: usize) -> Attempt {
         return by_date(question, &word).await;
     }
     let function = sums::function(&mut question);
-    let (table, is_amount) = (question.table, word.is("most least"));
+    let table = question.table;
+    let is_amount = word.is("most least");
     let behind = question
         .selection
         .tokens
@@ -47,7 +48,8 @@ pub async fn answer(mut question: Question<'_>, at: usize) -> Attempt {
         word.names == ["rows"] || (is_amount && target.is_none() && names::amounts(table).is_empty());
     let subject = subject(&mut question, if is_common { usize::MAX } else { at })?;
     if counts_rows || is_common {
-        (question.noun, question.head) = (target.filter(|_| !is_common), "count");
+        question.noun = if !is_common { target } else { None };
+        question.head = "count";
         let figure = sums::counted_figure(&mut question)?;
         return by_group(question, subject.ok_or(Miss::Unfit)?.0, figure, word.is("most")).await;
     }
@@ -129,7 +131,8 @@ fn check_better_end(compared: &Column) -> Result<(), Miss> {
 fn has_times(column: &Column) -> bool {
     let has_hours = column.values.iter().any(|value| value.matches(':').count() > 1);
     let fits = |(at, part): (usize, &str)| {
-        let (number, digits) = (part.parse::<f64>(), part.find('.').unwrap_or(part.len()));
+        let number = part.parse::<f64>();
+        let digits = part.find('.').unwrap_or(part.len());
         let is_number = number.is_ok_and(|number| number < 60.0 || (at == 0 && !has_hours));
         is_number && !part.starts_with(['+', '-']) && (at == 0 || digits == 2)
     };
@@ -167,7 +170,7 @@ fn subject(question: &mut Question<'_>, before: usize) -> Result<Option<(Group, 
             .filter(|at| (people.is_empty() || people.contains(at)) && question.column(*at).is_unique());
         let column = question.column(
             label
-                .or(people.first().copied().filter(|_| all_differ))
+                .or(if all_differ { people.first().copied() } else { None })
                 .map_or_else(|| one_of(question.table, &people), Ok)?,
         );
         return Ok(Some((Group::of(column), column.is_unique())));
@@ -223,14 +226,18 @@ async fn by_date(mut question: Question<'_>, word: &Token) -> Attempt {
     let is_dated = question.table.visible().any(|(_, column)| {
         names::is(column, "time") || names::is(column, "year") || column.kind == Kind::Date
     });
-    let row = question
-        .table
-        .columns
-        .iter()
-        .position(|column| column.name == ROW)
-        .filter(|_| !is_dated && question.head != "when");
+    let row = if !is_dated && question.head != "when" {
+        question
+            .table
+            .columns
+            .iter()
+            .position(|column| column.name == ROW)
+    } else {
+        None
+    };
     let at = question.date().or_else(|miss| row.ok_or(miss))?;
-    let (column, today) = (question.column(at), question.sentence.now.date());
+    let column = question.column(at);
+    let today = question.sentence.now.date();
     let is_future = day(&column.range[1]) > Some(today);
     let bound = match word.tag {
         "next" if column.kind == Kind::Date => Some((">=", "from")),
@@ -254,7 +261,8 @@ async fn by_date(mut question: Question<'_>, word: &Token) -> Attempt {
 async fn by_row(mut question: Question<'_>, at: usize, is_max: bool) -> Attempt {
     let mut asked = super::rows::asked(&mut question);
     question.finish()?;
-    let (table, column) = (question.table, question.column(at));
+    let table = question.table;
+    let column = question.column(at);
     if column.is_mixed || matches!(question.head, "count" | "often") {
         return Err(column.refusal());
     }

@@ -217,11 +217,10 @@ impl<'a> Question<'a> {
         {
             return Ok(None);
         }
-        let (token, date) = (self.take_at(at), self.date()?);
-        let (date, word) = (
-            self.column(date),
-            escape_markdown(self.sentence.written(token.words)),
-        );
+        let token = self.take_at(at);
+        let date = self.date()?;
+        let date = self.column(date);
+        let word = escape_markdown(self.sentence.written(token.words));
         let group = Group {
             sql: format!("substr({}, 1, {})", date.sql(), token.names[0]),
             said: format!("{word} of {}", date.said()),

@@ -9,19 +9,17 @@ use crate::tables::schema::{Kind, Miss, ROW, day, names};
 
 /// Takes the columns that are asked for, by their names or by "who", "when" and "where".
 pub fn asked(question: &mut Question<'_>) -> Vec<usize> {
-    let (table, mut asked) = (question.table, Vec::new());
+    let table = question.table;
+    let mut asked = Vec::new();
     while let Some(token) = question.take("column") {
         let is_noun = question
             .noun
             .as_ref()
             .is_some_and(|noun| noun.words == token.words);
         let is_verb = token.is_verb && question.head == "who";
-        asked.extend(
-            token
-                .columns
-                .iter()
-                .filter(|_| !is_verb && (is_noun || !token.is_title)),
-        );
+        if !is_verb && (is_noun || !token.is_title) {
+            asked.extend(token.columns.iter());
+        }
     }
     let dates = || {
         table.visible().filter(|(_, column)| {
@@ -106,12 +104,12 @@ pub async fn list(mut question: Question<'_>) -> Attempt {
     // "When is Miller coming in?" is about the next dates, if there are any.
     let today = question.sentence.now.date();
     let is_ahead = |at: &&usize| day(&question.column(**at).range[1]) >= Some(today);
-    if let Some(at) = asked
-        .first()
-        .filter(is_ahead)
-        .filter(|_| *head == "when" && !tense::looks_back(question.sentence.whole()))
+    if let Some(at) = asked.first().filter(is_ahead)
+        && *head == "when"
+        && !tense::looks_back(question.sentence.whole())
     {
-        let (column, mut ahead) = (question.column(*at), selection.clone());
+        let column = question.column(*at);
+        let mut ahead = selection.clone();
         ahead.conditions.push(Condition {
             sql: format!("{} >= '{today}'", column.sql()),
             said: format!("{}: from today", column.said()),

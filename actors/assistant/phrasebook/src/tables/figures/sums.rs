@@ -98,9 +98,11 @@ pub async fn sum(mut question: Question<'_>) -> Attempt {
     let function = function(&mut question);
     let is_flawed = |column: &Column| column.kind == Kind::Text && column.flaw.is_some();
     let flawed = (0..question.selection.tokens.len()).flat_map(|at| question.columns_at(at, is_flawed));
-    let refusal = only(flawed)
-        .filter(|_| function.is_some())
-        .map(|at| question.column(at).refusal());
+    let refusal = if function.is_some() {
+        only(flawed).map(|at| question.column(at).refusal())
+    } else {
+        None
+    };
     let at = question.measure().and_then(|at| question.finish().map(|()| at));
     let at = at.map_err(|miss| refusal.unwrap_or(miss))?;
     let Question { table, selection, .. } = &question;
@@ -125,10 +127,8 @@ pub async fn sum(mut question: Question<'_>) -> Attempt {
     .await?
     .count(0);
     let found = if function == Some("median") {
-        let (name, middle) = (
-            column.sql(),
-            format!("LIMIT {} OFFSET {}", 2 - filled % 2, filled.saturating_sub(1) / 2),
-        );
+        let name = column.sql();
+        let middle = format!("LIMIT {} OFFSET {}", 2 - filled % 2, filled.saturating_sub(1) / 2);
         let rows = format!(
             "SELECT {name} FROM {} WHERE {} AND {name} <> '' ORDER BY {name} {middle}",
             table.from,
@@ -155,7 +155,7 @@ pub async fn sum(mut question: Question<'_>) -> Attempt {
     let total = table.totals.last().and_then(|row| row.get(at));
     let differs = |total: &&Value| (total.as_f64().unwrap_or(result) - result).abs() > SAME_WITHIN;
     let is_whole = selection.conditions.is_empty() && figure.said.starts_with("sum");
-    if let Some(total) = total.filter(differs).filter(|_| is_whole) {
+    if is_whole && let Some(total) = total.filter(differs) {
         text += &format!(" The row with the total says {}.", shown(column, total));
     }
     Ok(Finding::new(table, selection, text, &found).with_amount(column, found.value(0)))
@@ -163,9 +163,14 @@ pub async fn sum(mut question: Question<'_>) -> Attempt {
 
 /// What "how many" counts: pieces, different values, or rows.
 pub fn counted_figure(question: &mut Question<'_>) -> Result<Figure, Miss> {
-    let (table, is_distinct) = (question.table, question.take("distinct").is_some());
+    let table = question.table;
+    let is_distinct = question.take("distinct").is_some();
     question.take("sum");
-    let noun = question.noun.clone().filter(|_| question.head != "often");
+    let noun = if question.head != "often" {
+        question.noun.clone()
+    } else {
+        None
+    };
     let Some(noun) = noun else {
         // "how many did we sell?"
         let sold = question.take_column(0, |column| column.is_measure() && names::is(column, "quantity"))?;
@@ -190,16 +195,17 @@ pub fn counted_figure(question: &mut Question<'_>) -> Result<Figure, Miss> {
         .position(|token| token.words == noun.words && token.tag == noun.tag)
         .unwrap_or_default();
     let columns = question.columns_at(at, |column| !column.is_measure() || is_distinct);
-    if let Some(column) = only(&columns).copied().map(|at| question.column(at)).filter(|_| {
-        !noun.is_title
+    if let Some(column) = only(&columns).copied().map(|at| question.column(at))
+        && (!noun.is_title
             || is_distinct
             || noun
                 .columns
                 .iter()
-                .any(|at| names::is(question.column(*at), "person"))
-    }) {
+                .any(|at| names::is(question.column(*at), "person")))
+    {
         question.take_at(at);
-        let (cell, blanks) = (column.sql(), names::list("blank").join("', '"));
+        let cell = column.sql();
+        let blanks = names::list("blank").join("', '");
         let sql = format!("count(DISTINCT CASE WHEN lower({cell}) NOT IN ('', '{blanks}') THEN {cell} END)");
         return Ok(Figure {
             sql,
@@ -235,7 +241,8 @@ pub async fn count(mut question: Question<'_>) -> Attempt {
     let figure = counted_figure(&mut question)?;
     question.finish()?;
     let Question { table, selection, .. } = &question;
-    let (tokens, noun) = (&selection.tokens, question.noun.as_ref());
+    let tokens = &selection.tokens;
+    let noun = question.noun.as_ref();
     // "How many are in service?" may ask for rows or for pieces.
     let is_bare = (tokens.windows(2)).any(|pair| pair[0].is("count") && pair[1].is("be"));
     let has_pieces = |(at, column): (usize, &Column)| {
@@ -257,15 +264,18 @@ pub async fn count(mut question: Question<'_>) -> Attempt {
     )
     .await?;
     let named = noun.iter().flat_map(|noun| &noun.columns);
-    for at in named.filter(|_| figure.sql.starts_with("count(DISTINCT")) {
-        let (column, name) = (question.column(*at), question.column(*at).said());
-        // A cell of "Streets" may list several, and so may the cell of a row that is selected by its name.
-        let is_plural = name.ends_with('s') && !nouns::singular(&name).ends_with('s');
-        let is_cell = found.count(1) == 1 && table.label().is_some_and(|at| selection.selects_by(at));
-        let is_clear = !is_cell && (says_distinct || found.value(0) == found.value(1));
-        if (is_plural && table.label() != Some(*at)) || !(is_clear || names::is(column, "individual")) {
-            let reason = format!("“{name}” may mean rows, different values or what a cell lists.");
-            return Err(Miss::Unclear(reason));
+    if figure.sql.starts_with("count(DISTINCT") {
+        for at in named {
+            let column = question.column(*at);
+            let name = question.column(*at).said();
+            // A cell of "Streets" may list several, and so may the cell of a row that is selected by its name.
+            let is_plural = name.ends_with('s') && !nouns::singular(&name).ends_with('s');
+            let is_cell = found.count(1) == 1 && table.label().is_some_and(|at| selection.selects_by(at));
+            let is_clear = !is_cell && (says_distinct || found.value(0) == found.value(1));
+            if (is_plural && table.label() != Some(*at)) || !(is_clear || names::is(column, "individual")) {
+                let reason = format!("“{name}” may mean rows, different values or what a cell lists.");
+                return Err(Miss::Unclear(reason));
+            }
         }
     }
     // A noun that the table does not have may be a number in a row ("how many medals has France?"), or something else.
@@ -281,14 +291,16 @@ pub async fn count(mut question: Question<'_>) -> Attempt {
             _ => {}
         }
     }
-    let (result, scope) = (found.value(0), scope(table, selection, found.count(1)));
-    let text = match result == found.value(1) || found.count(1) == 0 {
-        true => format!("{scope}."),
-        false => format!(
+    let result = found.value(0);
+    let scope = scope(table, selection, found.count(1));
+    let text = if result == found.value(1) || found.count(1) == 0 {
+        format!("{scope}.")
+    } else {
+        format!(
             "The {} is {}, over {scope}.",
             figure.said,
             shown(&figure.column, result)
-        ),
+        )
     };
     Ok(Finding::new(table, selection, text, &found).with_amount(&figure.column, result))
 }
@@ -364,9 +376,11 @@ pub fn group_word(question: &Question<'_>, is_figure: bool) -> Option<usize> {
             .get(at + 1)
             .is_some_and(|next| next.is("column calendar") && !next.is_used)
     };
-    question
-        .find("per")
-        .or(question.find("by").filter(is_before_group).filter(|_| is_figure))
+    question.find("per").or(if is_figure {
+        question.find("by").filter(is_before_group)
+    } else {
+        None
+    })
 }
 
 pub async fn per_group(mut question: Question<'_>, at: usize) -> Attempt {
@@ -389,7 +403,8 @@ pub async fn per_group(mut question: Question<'_>, at: usize) -> Attempt {
     let figure = match question.head {
         "count" | "often" => counted_figure(&mut question)?,
         "much" | "which" | "" if is_named || has_measure || question.head == "much" => {
-            let (function, at) = (function(&mut question), question.measure()?);
+            let function = function(&mut question);
+            let at = question.measure()?;
             if function == Some("median") || (!is_named && names::is(question.column(at), "rate")) {
                 return Err(Miss::Unfit);
             }

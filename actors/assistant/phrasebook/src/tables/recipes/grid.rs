@@ -51,10 +51,8 @@ pub fn days(grid: &Table<'_>, when: &Sentence, question: &Sentence) -> Result<St
         (labels.iter().filter(move |(key, _)| keys.contains(key))).map(|(_, label)| label.as_str())
     };
     // "Friday" is the nearest one that the grid has, first in the direction of the tense.
-    let (wanted, ahead) = (
-        key(when.whole()),
-        1 - 2 * i16::from(tense::looks_back(question.whole())),
-    );
+    let wanted = key(when.whole());
+    let ahead = 1 - 2 * i16::from(tense::looks_back(question.whole()));
     let offsets = (0..7).chain((1..DAYS_MAX).flat_map(|days| [-days, days]));
     let near = offsets.filter_map(|days| when.now.date().checked_add((ahead * days).days()).ok());
     let period = conditions::period(when).ok_or(Miss::Unfit)?;
@@ -83,7 +81,8 @@ fn cells(table: &Table<'_>, ask: &Ask<'_>) -> Option<Vec<[String; 3]>> {
                 .map(|at| &table.columns[*at]),
         )
     };
-    let (person, shifts) = (role("text_person").first().copied(), role("text_shift"));
+    let person = role("text_person").first().copied();
+    let shifts = role("text_shift");
     let columns = || table.visible().map(|(_, column)| column);
     let days: Vec<_> = columns()
         .filter(|column| roles::is("a_day", &column.name, now))
@@ -130,13 +129,12 @@ async fn distinct(table: &Table<'_>, column: &str, from: &str) -> Result<Vec<Str
 
 /// The text of the document, which may have a legend such as "E = early, N = night".
 async fn legend(ask: &Ask<'_>, table: &Table<'_>) -> Result<String, Miss> {
-    let Some(tool) = ask
-        .tools
-        .built_in("read_document")
-        .filter(|_| !table.document.is_empty())
-    else {
+    let Some(tool) = ask.tools.built_in("read_document") else {
         return Ok(String::new());
     };
+    if table.document.is_empty() {
+        return Ok(String::new());
+    }
     let document = (&["document"][..], json!(table.document));
     let arguments = [document, (&["length"][..], json!(LEGEND_CHARS_MAX))];
     Ok(ask
@@ -163,13 +161,17 @@ fn explained<'l>(legend: &'l str, code: &str) -> Option<&'l str> {
 /// The rows of a grid whose marks this list explains.
 pub async fn rows<'a>(list: &str, ask: &Ask<'_>, table: &Table<'a>) -> Result<Table<'a>, Miss> {
     let cells = cells(table, ask).filter(|cells| (2..=DAYS_MAX as usize).contains(&cells.len()));
-    let (cells, from) = (cells.ok_or(Miss::Unfit)?.into_iter(), &table.from);
+    let cells = cells.ok_or(Miss::Unfit)?.into_iter();
+    let from = &table.from;
     let cells =
         cells.map(|[name, day, mark]| format!("SELECT {name} Name, {day} Day, {mark} code FROM {from}"));
     let cells = Vec::from_iter(cells).join(" UNION ALL ");
     let cells = format!("(SELECT * FROM ({cells}) WHERE Name NOT IN ('', '-', '–') AND Name NOT LIKE '%=%')");
-    let (codes, legend) = (distinct(table, "code", &cells).await?, legend(ask, table).await?);
-    let (mut marks, mut kinds, mut known) = (String::new(), String::new(), Vec::new());
+    let codes = distinct(table, "code", &cells).await?;
+    let legend = legend(ask, table).await?;
+    let mut marks = String::new();
+    let mut kinds = String::new();
+    let mut known = Vec::new();
     for code in &codes {
         let entry = explained(&legend, code);
         let meaning = entry.unwrap_or(code);

@@ -77,7 +77,8 @@ fn readings(sentence: &Sentence) -> Vec<Found<'_, Recipe>> {
 }
 
 async fn attempt(ask: &Ask<'_>, found: &Found<'_, Recipe>, table: &Table<'_>, all: &[Table<'_>]) -> Attempt {
-    let (recipe, sentence) = (found.recipe, &ask.sentence);
+    let recipe = found.recipe;
+    let sentence = &ask.sentence;
     let grid = match &recipe.grid {
         Some(marks) => Some(grid::rows(marks, ask, table).await?),
         None => None,
@@ -96,9 +97,10 @@ async fn attempt(ask: &Ask<'_>, found: &Found<'_, Recipe>, table: &Table<'_>, al
     scope.hints.date = scope.part(date)?.column;
     scope.hints.until = scope.part(if recipe.lasts { "{until}" } else { "" })?.column;
     scope.amount = scope.part(&recipe.amount)?;
-    let read = match recipe.select.is_some() || recipe.order.is_some() {
-        true => conditions::read(scope.list, sentence, &scope.hints),
-        false => conditions::with_operators(table, sentence, &scope.hints),
+    let read = if recipe.select.is_some() || recipe.order.is_some() {
+        conditions::read(scope.list, sentence, &scope.hints)
+    } else {
+        conditions::with_operators(table, sentence, &scope.hints)
     };
     scope.selection = read.clone().unwrap_or_default();
     for template in &recipe.unless {

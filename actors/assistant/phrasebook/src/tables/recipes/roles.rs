@@ -91,5 +91,9 @@ pub fn key<'t>(bookings: &Table<'_>, list: &'t Table<'_>) -> Option<(&'t Column,
         .filter(|(_, key)| key.distinct == list.rows)?;
     let has_days = list.visible().any(|(_, column)| column.kind == Kind::Date);
     let booked = bookings.column(&key.name).map(|booked| (key, booked));
-    booked.filter(|_| !has_days && list.document == bookings.document)
+    if !has_days && list.document == bookings.document {
+        booked
+    } else {
+        None
+    }
 }

@@ -55,7 +55,8 @@ pub fn free<'f>(found: &'f Found<'f, Recipe>) -> impl Iterator<Item = Range<usiz
 }
 
 fn part(sql: impl Into<String>, said: impl Into<String>, column: Option<usize>) -> Part {
-    let (sql, said) = (sql.into(), said.into());
+    let sql = sql.into();
+    let said = said.into();
     Part { sql, said, column }
 }
 
@@ -102,7 +103,8 @@ impl<'s> Scope<'s> {
 
     pub fn part(&mut self, template: &str) -> Result<Part, Miss> {
         if let Some((sql, said)) = template.split_once(" --") {
-            let (sql, said) = (self.part(sql)?, self.part(said.trim_start())?.said);
+            let sql = self.part(sql)?;
+            let said = self.part(said.trim_start())?.said;
             return Ok(Part { said, ..sql });
         }
         let mut pieces = template.split('{');
@@ -129,7 +131,9 @@ impl<'s> Scope<'s> {
             return fitting.unwrap_or(Err(Miss::Unfit));
         } else if name.contains('_') && !name.contains(['=', '!']) {
             return self.role(name);
-        } else if let Some(when) = self.found.part("when").filter(|_| name == "days") {
+        } else if name == "days"
+            && let Some(when) = self.found.part("when")
+        {
             let sql = grid::days(self.table, &when, self.sentence)?;
             return Ok(part(sql, escape_markdown(when.whole()), None));
         }
@@ -137,7 +141,9 @@ impl<'s> Scope<'s> {
     }
 
     fn value(&mut self, name: &str) -> Option<Part> {
-        let (table, period, named) = (self.table, self.selection.period, &self.selection.columns);
+        let table = self.table;
+        let period = self.selection.period;
+        let named = &self.selection.columns;
         Some(match name {
             "days" => part("", "", None),
             "today" => text(&self.sentence.now.date().to_string()),
@@ -179,7 +185,8 @@ impl<'s> Scope<'s> {
 
     /// The one column with a role. Of several, the year or another word of the question may choose one.
     fn role(&mut self, name: &str) -> Result<Part, Miss> {
-        let (role, columns) = (name.trim_end_matches('?'), &self.table.columns);
+        let role = name.trim_end_matches('?');
+        let columns = &self.table.columns;
         let mut found = roles::columns(role, self.table, &self.sentence.now);
         let tags: Vec<_> = columns.iter().map(roles::tag).collect();
         found.retain(|at| self.tag.is_none() || tags[*at].is_none() || tags[*at].as_deref() == self.tag);
@@ -205,15 +212,17 @@ impl<'s> Scope<'s> {
     }
 
     fn among(&self, role: &str, rule: &str, is_wanted: bool) -> Option<Part> {
-        let (table, now) = (self.table, &self.sentence.now);
+        let table = self.table;
+        let now = &self.sentence.now;
         if matches!(role, "title" | "about") {
-            let names = table.visible().filter(|_| role == "about");
+            let names = if role == "about" { table.visible() } else { None };
             let names = names.map(|(_, column)| &column.name).chain([&table.title]);
             let is_there = (names.flat_map(|name| names::keys(name))).any(|word| roles::is(rule, &word, now));
             return (is_there == is_wanted).then(|| part("", "", None));
         }
         roles::columns(role, table, now).into_iter().find_map(|at| {
-            let (column, flags) = (&table.columns[at], vec!["0".to_owned(), "1".to_owned()]);
+            let column = &table.columns[at];
+            let flags = vec!["0".to_owned(), "1".to_owned()];
             let values = if roles::is_flag(column) {
                 &flags
             } else {
@@ -222,7 +231,8 @@ impl<'s> Scope<'s> {
             let values = values.iter().filter(|value| roles::is(rule, value, now));
             let (sql, said): (Vec<_>, Vec<_>) =
                 values.map(|one| (literal(one), escape_markdown(one))).unzip();
-            let (list, not) = (sql.join(", "), if is_wanted { "" } else { "not " });
+            let list = sql.join(", ");
+            let not = if is_wanted { "" } else { "not " };
             let said = format!("{}: {not}{}", column.said(), said.join(", "));
             let sql = format!("coalesce({}, '') || '' {not}IN ({list})", column.sql());
             (!list.is_empty()).then(|| part(sql, said, Some(at)))
@@ -231,7 +241,8 @@ impl<'s> Scope<'s> {
 
     /// The price of a row in an order with a column for each product and a row of prices.
     fn products(&self) -> Option<Part> {
-        let (table, prices) = (self.table, self.among("text_person", "price_row", true)?.sql);
+        let table = self.table;
+        let prices = self.among("text_person", "price_row", true)?.sql;
         let others = roles::columns("number_other", table, &self.sentence.now);
         let products = (table.visible()).filter(|(at, column)| column.is_measure() && !others.contains(at));
         let (columns, cells): (Vec<_>, Vec<_>) = products.map(|(at, column)| (at, column.sql())).unzip();
@@ -244,7 +255,8 @@ impl<'s> Scope<'s> {
     /// The two amounts of a comparison. They differ either in their column or in the values of the same conditions.
     fn sides(&mut self) -> Option<[Part; 2]> {
         let side = |slot: &str| {
-            let (words, mut hints) = (self.found.words(slot)?, self.hints.clone());
+            let words = self.found.words(slot)?;
+            let mut hints = self.hints.clone();
             hints.taken.retain(|taken| !words.contains(&taken.start));
             let mut rows = conditions::read(self.table, self.sentence, &hints).ok()?;
             rows.columns.retain(|at| self.table.columns[*at].is_measure());
@@ -255,7 +267,8 @@ impl<'s> Scope<'s> {
             let side = part(sql, said.trim_end_matches("; "), amount.column);
             (rows.columns.len() < 2).then(|| (side, rows.sql(), columns))
         };
-        let ((x, rows_x, of_x), (y, rows_y, of_y)) = (side("x")?, side("y")?);
+        let (x, rows_x, of_x) = side("x")?;
+        let (y, rows_y, of_y) = side("y")?;
         self.amount.column = x.column;
         (of_x == of_y && (x.column == y.column) != (rows_x == rows_y)).then_some([x, y])
     }

@@ -82,7 +82,11 @@ fn whole<'a>(parts: &[Listed], source: Arc<dyn Source + 'a>) -> Table<'a> {
     let column = |listed: &ListedColumn| Column {
         unit: listed.unit.clone(),
         is_hidden: listed.name == ROW,
-        misfits: listed.misfits.clone().filter(|_| parts.len() == 1),
+        misfits: if parts.len() == 1 {
+            listed.misfits.clone()
+        } else {
+            None
+        },
         flaw: listed.flaw.clone(),
         ..Column::new(&listed.name, listed.kind)
     };

@@ -152,7 +152,8 @@ impl<'a> Table<'a> {
         origin: String,
         columns: Vec<Column>,
     ) -> Self {
-        let (notes, totals) = (Vec::new(), Vec::new());
+        let notes = Vec::new();
+        let totals = Vec::new();
         Self {
             source,
             from,

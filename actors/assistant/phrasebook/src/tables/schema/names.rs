@@ -91,7 +91,8 @@ pub fn core(name: &str) -> Vec<String> {
 
 /// Whether a name has all words of a phrase.
 pub fn has(name: &str, phrase: &str) -> bool {
-    let (name, phrase) = (stems(name), stems(phrase));
+    let name = stems(name);
+    let phrase = stems(phrase);
     !phrase.is_empty() && phrase.iter().all(|stem| name.contains(stem))
 }
 

@@ -51,7 +51,8 @@ impl Table<'_> {
             .step_by(5)
             .zip(self.columns.iter_mut().filter(|column| !column.is_hidden))
         {
-            (column.filled, column.distinct) = (found.count(at), found.count(at + 1));
+            column.filled = found.count(at);
+            column.distinct = found.count(at + 1);
             column.range = [found.value(at + 2).clone(), found.value(at + 3).clone()];
             column.is_mixed = found.count(at + 4) > 0;
             column.values.clear();

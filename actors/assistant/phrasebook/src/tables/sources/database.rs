@@ -59,7 +59,8 @@ impl Source for Server<'_> {
             };
             let rows = rows.iter().filter_map(Value::as_object);
             let rows = rows.map(|row| row.values().cloned().collect()).collect();
-            let (is_cut, read) = (false, Some(read));
+            let is_cut = false;
+            let read = Some(read);
             Ok(Rows { rows, is_cut, read })
         })
     }
@@ -90,9 +91,11 @@ fn relations(server: Server<'_>, mut columns: Vec<Vec<Value>>) -> Vec<Relation<'
         has_default: !column[5].is_null(),
         parent: None,
     };
-    let (groups, mut tables) = (columns.chunk_by(|one, next| one[0] == next[0]), Vec::new());
+    let groups = columns.chunk_by(|one, next| one[0] == next[0]);
+    let mut tables = Vec::new();
     for columns in groups.clone() {
-        let (name, fields) = (plain(&columns[0][0]), columns.iter().map(field).collect());
+        let name = plain(&columns[0][0]);
+        let fields = columns.iter().map(field).collect();
         tables.push(Relation { server, name, fields });
     }
     for (own, columns) in groups.enumerate() {

@@ -32,7 +32,9 @@ pub fn padded(column: &str) -> String {
 
 /// Searches all tables with one call.
 pub async fn hits<'d>(tables: &'d [Relation<'_>], asked: &Asked) -> Result<Hits<'d>, Unread> {
-    let (mut words, mut selects, mut hits) = (Vec::new(), Vec::new(), Hits::new());
+    let mut words = Vec::new();
+    let mut selects = Vec::new();
+    let mut hits = Hits::new();
     for (at, word) in asked.values() {
         let one = singular(word);
         let other = if one == *word { one + "s" } else { one };
@@ -46,7 +48,8 @@ pub async fn hits<'d>(tables: &'d [Relation<'_>], asked: &Asked) -> Result<Hits<
         let select = format!("SELECT {at} t, _n, ''{tests} c FROM _w, ({rows}) GROUP BY _n");
         selects.extend((!tests.is_empty()).then_some(select));
     }
-    let (words, selects) = (words.join(", "), selects.join(" UNION ALL "));
+    let words = words.join(", ");
+    let selects = selects.join(" UNION ALL ");
     let sql = format!("SELECT * FROM (WITH _w(_n, _p) AS (VALUES {words}) {selects}) WHERE c LIKE '%1%'");
     if !words.is_empty() && !selects.is_empty() {
         for row in tables[0].server.select(&sql).await?.rows {
@@ -84,7 +87,9 @@ pub fn joined<'a>(
     let other = |name: &str| asked.instead_of(name).filter(is_free);
     let said = |name: &str| other(name).map_or(name.to_owned(), |word| singular(word));
 
-    let (own, mut selected, mut columns) = (all_words(table), Vec::new(), Vec::<Column>::new());
+    let own = all_words(table);
+    let mut selected = Vec::new();
+    let mut columns = Vec::<Column>::new();
     let mut add = |sql: String, name: &str, is_number: bool, is_hidden: bool| {
         let mut column = Column::new(said(name), if is_number { Kind::Number } else { Kind::Text });
         let is_taken = |name: &str| columns.iter().any(|other| other.name.eq_ignore_ascii_case(name));
@@ -94,20 +99,29 @@ pub fn joined<'a>(
         selected.push(format!("{sql} AS {}", column.sql()));
         columns.push(Column { is_hidden, ..column });
     };
-    let (mut from, mut covered, mut joins) = (format!("{} t0", quoted(&table.name)), own, 0);
+    let mut from = format!("{} t0", quoted(&table.name));
+    let mut covered = own;
+    let mut joins = 0;
     // Each table has its distance from the first one, and what it is to its child.
-    let (mut tables, mut next) = (vec![(table, 0, String::new())], 0);
+    let mut tables = vec![(table, 0, String::new())];
+    let mut next = 0;
     while let Some((child, depth, role)) = tables.get(next).cloned() {
         for field in &child.fields {
             let sql = format!("t{next}.{}", quoted(&field.name));
             let parent = field.parent.map(|at| &all[at]);
             let mut is_resolved = false;
-            if let Some(parent) = parent.filter(|_| depth < 2 && tables.len() <= JOINS_MAX) {
-                let (alias, name) = (format!("t{}", tables.len()), quoted(&parent.name));
+            if let Some(parent) = parent
+                && depth < 2
+                && tables.len() <= JOINS_MAX
+            {
+                let alias = format!("t{}", tables.len());
+                let name = quoted(&parent.name);
                 let key = quoted(parent.key().unwrap_or_default());
                 from += &format!(" LEFT JOIN {name} {alias} ON {alias}.{key} = {sql}");
-                let (gained, mut role) = (all_words(parent) & !own, field.role());
-                (covered, joins) = (covered | gained, joins + usize::from(gained != 0));
+                let gained = all_words(parent) & !own;
+                let mut role = field.role();
+                covered = covered | gained;
+                joins = joins + usize::from(gained != 0);
                 if asked.has(&parent.name) && !asked.has(&role) {
                     role = singular(&parent.name);
                 }

@@ -24,7 +24,8 @@ pub async fn tables<'a>(ask: &'a Ask<'a>) -> Result<Vec<Table<'a>>, Unread> {
     if let Some(at) = words.position(|word| sheets::is_sheet(&word.lower)) {
         return sheets::tables(ask.tools, &asked, Some(sentence.written(at..at + 1)), 0).await;
     }
-    let (mut ranked, mut unread) = (Vec::new(), None);
+    let mut ranked = Vec::new();
+    let mut unread = None;
     for database in database::all(ask.tools).await {
         let all = database.map_err(|why| unread = Some(why)).unwrap_or_default();
         if let Ok(hits) = joins::hits(&all, &asked).await.map_err(|why| unread = Some(why)) {

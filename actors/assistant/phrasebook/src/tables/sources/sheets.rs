@@ -68,17 +68,22 @@ pub async fn tables<'a>(
     let best = texts.into_iter().zip(counts).filter(|(_, count)| *count == most);
     let mut tables = Vec::new();
     for (text, _) in best.take(LOADED_MAX) {
-        let (path, sheet) = (text.file.name.clone(), Sheet(tools, text));
+        let path = text.file.name.clone();
+        let sheet = Sheet(tools, text);
         let found = sheet.query(None).await.map_err(|why| unread = Some(why));
         let source: Arc<dyn Source + 'a> = Arc::new(sheet);
         for mut table in listed(&found.unwrap_or_default(), &source) {
-            (table.title, table.origin, table.is_named) = (path.clone(), path.clone(), name.is_some());
+            table.title = path.clone();
+            table.origin = path.clone();
+            table.is_named = name.is_some();
             tables.push(table);
         }
     }
-    let unread = unread
-        .or(listing.unread)
-        .filter(|_| name.is_some() && tables.is_empty());
+    let unread = if name.is_some() && tables.is_empty() {
+        unread.or(listing.unread)
+    } else {
+        None
+    };
     unread.map_or(Ok(tables), Err)
 }
 

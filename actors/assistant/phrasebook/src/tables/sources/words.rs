@@ -49,14 +49,15 @@ impl Asked {
     /// The word that the question has in place of a name: "movies" for `films`.
     pub fn instead_of(&self, name: &str) -> Option<&String> {
         let word = self.0.iter().find(|word| is_synonym(word, name));
-        word.filter(|_| !self.has(name))
+        if !self.has(name) { word } else { None }
     }
 }
 
 /// Whether a word stands for a name by a section of the file.
 fn means(section: &str, word: &str, name: &str) -> bool {
     let groups = NAMES.get(section).and_then(toml::Value::as_table);
-    let (word, name) = (singular(word).replace(' ', "_"), singular(name));
+    let word = singular(word).replace(' ', "_");
+    let name = singular(name);
     let has = |list: &str, noun: &str| {
         list.split(' ')
             .any(|known| known.trim_end_matches('s') == noun.trim_end_matches('s'))

@@ -32,7 +32,8 @@ fn relations(relations: &[(&str, &str, &str)]) -> Vec<u8> {
 
 /// The text, with a form feed behind each page, and what was not read.
 fn read(kind: Kind, file: Vec<u8>) -> Result<(String, Vec<String>), ReadError> {
-    let (mut text, mut unread) = (String::new(), Vec::new());
+    let mut text = String::new();
+    let mut unread = Vec::new();
     crate::read(kind, None, file, &mut |part| {
         match part {
             Part::Text(more) => text.push_str(&more),

@@ -63,7 +63,8 @@ fn slides_show_their_titles_numbers_and_runs() {
 
 #[test]
 fn slides_inherit_numbers_and_texts_from_layouts_and_masters() {
-    let (body, below) = ("<p:ph idx='1'/>", "<a:pPr lvl='1'/>");
+    let body = "<p:ph idx='1'/>";
+    let below = "<a:pPr lvl='1'/>";
     let numbered =
         "<a:lstStyle><a:lvl1pPr><a:buAutoNum type='arabicPeriod' startAt='3'/></a:lvl1pPr></a:lstStyle>";
     let layout = [

@@ -68,9 +68,14 @@ impl Extras {
             "1Table"
         })?;
         let structure = |at: usize| {
-            let (start, bytes) = (long(&main, at)? as usize, long(&main, at + 4)? as usize);
+            let start = long(&main, at)? as usize;
+            let bytes = long(&main, at + 4)? as usize;
             // The levels of lists stand behind the length that the head gives.
-            table.get(start..).filter(|_| bytes > 0).map(|rest| (rest, bytes))
+            if bytes > 0 {
+                table.get(start..).map(|rest| (rest, bytes))
+            } else {
+                None
+            }
         };
         let lengths = STORIES.map(|at| long(&main, at).unwrap_or_default() as usize);
         let unread = [(lengths[4] > 0, "comments"), (has_objects, OBJECT)];
@@ -90,7 +95,9 @@ impl Extras {
         let paragraphs = read_settings(&main, structure(PLC_BTE_PAPX)?, false)?;
         let runs = read_settings(&main, structure(PLC_BTE_CHPX)?, true)?;
         // For each field in hand, whether its result has begun.
-        let (mut units, mut fields, mut instructions) = (Vec::new(), Vec::new(), 0_usize);
+        let mut units = Vec::new();
+        let mut fields = Vec::new();
+        let mut instructions = 0_usize;
         for (at, (offset, unit)) in characters(&main, structure(CLX)?.0)?.take(main.len()).enumerate() {
             match unit {
                 0x13 => {
@@ -149,7 +156,8 @@ impl Extras {
         paragraph: &Properties,
         styles: &[Properties],
     ) -> (String, Vec<Font>) {
-        let (mut text, mut set) = (String::new(), Vec::new());
+        let mut text = String::new();
+        let mut set = Vec::new();
         for units in units.chunk_by(|first, next| run(first.0) == run(next.0)) {
             let own = run(units[0].0);
             let words = String::from_utf16_lossy(&Vec::from_iter(units.iter().map(|(_, unit)| *unit)));

@@ -68,7 +68,8 @@ impl Lists {
                 .filter_map(|element| Some((element.number(id)?, element)))
                 .collect()
         };
-        let (definitions, lists) = (by_id("abstractNum", "abstractNumId"), by_id("num", "numId"));
+        let definitions = by_id("abstractNum", "abstractNumId");
+        let lists = by_id("num", "numId");
         let place = |level: &Element| level.number::<usize>("ilvl").filter(|at| *at < LEVELS);
         let mut known = HashMap::new();
         for (id, own) in &lists {
@@ -99,7 +100,8 @@ impl Lists {
                     list.levels[at] = Level::new(level);
                 }
                 if let Some(start) = change.count::<i32>("startOverride") {
-                    (list.levels[at].start, list.restarts[at]) = (start.into(), true);
+                    list.levels[at].start = start.into();
+                    list.restarts[at] = true;
                 }
             }
             known.insert(*id, list);
@@ -186,7 +188,7 @@ pub fn number(number: i64, format: &str) -> String {
                     .map(|(sign, _)| sign)
             };
             let signs = [
-                digit(number / 10).filter(|_| number >= 20),
+                if number >= 20 { digit(number / 10) } else { None },
                 (number >= 10).then_some('十'),
                 digit(number % 10),
             ];

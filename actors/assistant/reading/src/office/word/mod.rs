@@ -61,7 +61,8 @@ pub fn read(mut package: Package, path: &str, sink: &mut Sink<'_>) -> Result<(),
         related(&relations, kind).pop_first().map(str::to_owned).or(usual)
     };
     let mut tree = |kind: &str| part(kind).map(|path| package.tree(&path)).unwrap_or_default();
-    let (styles, settings) = (Styles::new(&tree("styles")), tree("settings"));
+    let styles = Styles::new(&tree("styles"));
+    let settings = tree("settings");
     let mut reader = Reader {
         lists: Lists::new(&tree("numbering"), &styles),
         styles,
@@ -119,7 +120,9 @@ impl Reader {
                 .filter(|(_, is_shown)| *is_shown)
                 .map(|(path, _)| path),
         );
-        let (mut text, mut known_paths, mut known_texts) = (String::new(), HashSet::new(), HashSet::new());
+        let mut text = String::new();
+        let mut known_paths = HashSet::new();
+        let mut known_texts = HashSet::new();
         for (path, _) in paths.iter().filter(|(path, _)| known_paths.insert(path)) {
             let margin = self.package.tree(path);
             if !shown.contains(path) {
@@ -243,9 +246,10 @@ impl Reader {
                 is_raised: false,
                 ..runs::font(&mark, 0.0).look
             };
-            match look.is_hidden {
-                true => self.package.hide(number),
-                false => seen::push_run(&mut labelled, number, look),
+            if look.is_hidden {
+                self.package.hide(number)
+            } else {
+                seen::push_run(&mut labelled, number, look)
             }
             text = format!("{} {}", labelled.trim(), text.trim_start());
         }

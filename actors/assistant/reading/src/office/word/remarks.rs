@@ -35,9 +35,10 @@ impl Comments {
     /// Begins or ends the words of a comment.
     pub fn mark(&mut self, mark: &Element) {
         let id = mark.attribute("id").unwrap_or_default();
-        match mark.name == "commentRangeStart" {
-            true => self.open.insert(id.to_owned()),
-            false => self.open.remove(id),
+        if mark.name == "commentRangeStart" {
+            self.open.insert(id.to_owned())
+        } else {
+            self.open.remove(id)
         };
     }
 

@@ -110,7 +110,8 @@ impl Reader {
     /// Ends a paragraph. A field that never comes to its result must not take the rest of the text.
     pub(super) fn end_line(&mut self) {
         for field in &mut self.fields {
-            (field.has_result, field.start) = (true, None);
+            field.has_result = true;
+            field.start = None;
         }
         self.comments.push_words(" ");
     }
@@ -121,7 +122,8 @@ impl Reader {
             return self.push(&parent.equation(), properties, line);
         }
         for element in &parent.children {
-            let (name, start) = (element.name.as_str(), line.text.len());
+            let name = element.name.as_str();
+            let start = line.text.len();
             match name {
                 "pPr" | "rPr" | "sdtPr" | "sdtEndPr" => {}
                 "r" => self.inline(element, &self.styles.of_run(element, properties), line),
@@ -268,7 +270,8 @@ impl Reader {
             }
             Some("separate") => {
                 if let Some(field) = self.fields.last_mut() {
-                    (field.has_result, field.start) = (true, Some(line.text.len()));
+                    field.has_result = true;
+                    field.start = Some(line.text.len());
                 }
             }
             Some("end") => {
@@ -306,12 +309,11 @@ impl Reader {
         }
         let mut font = font(properties, line.baseline);
         font.look.is_struck |= self.is_deleted;
-        match font.look.is_hidden {
-            true => self.package.hide(run),
-            false => {
-                self.comments.push_words(run);
-                font.push(&mut line.text, run);
-            }
+        if font.look.is_hidden {
+            self.package.hide(run)
+        } else {
+            self.comments.push_words(run);
+            font.push(&mut line.text, run);
         }
     }
 }

@@ -14,7 +14,8 @@ pub fn characters<'a>(main: &'a [u8], mut clx: &'a [u8]) -> Option<impl Iterator
     while clx.first() == Some(&1) {
         clx = clx.get(3 + usize::from(short(clx, 1)?)..)?;
     }
-    let (count, pieces) = (long(clx, 1)? as usize / 12, clx.get(5..)?);
+    let count = long(clx, 1)? as usize / 12;
+    let pieces = clx.get(5..)?;
     let western = Vec::from_iter(
         encoding_rs::WINDOWS_1252
             .decode(&Vec::from_iter(0..=u8::MAX))
@@ -25,10 +26,14 @@ pub fn characters<'a>(main: &'a [u8], mut clx: &'a [u8]) -> Option<impl Iterator
     let piece = move |at: usize| {
         let length = long(pieces, 4 * at + 4)?.checked_sub(long(pieces, 4 * at)?)? as usize;
         let place = long(pieces, 4 * count + 8 * at + 6)? as usize;
-        let (is_narrow, start) = (place & 0x4000_0000 != 0, place & 0x3FFF_FFFF);
-        Some((0..length).map_while(move |at| match is_narrow {
-            true => Some((start / 2 + at, western[usize::from(*main.get(start / 2 + at)?)])),
-            false => Some((start + 2 * at, short(main, start + 2 * at)?)),
+        let is_narrow = place & 0x4000_0000 != 0;
+        let start = place & 0x3FFF_FFFF;
+        Some((0..length).map_while(move |at| {
+            if is_narrow {
+                Some((start / 2 + at, western[usize::from(*main.get(start / 2 + at)?)]))
+            } else {
+                Some((start + 2 * at, short(main, start + 2 * at)?))
+            }
         }))
     };
     Some((0..count).map_while(piece).flatten())
@@ -40,7 +45,8 @@ pub fn read_settings<'a>(
     (pages, bytes): (&[u8], usize),
     of_runs: bool,
 ) -> Option<BTreeMap<usize, &'a [u8]>> {
-    let (count, mut settings) = (bytes / 8, BTreeMap::new());
+    let count = bytes / 8;
+    let mut settings = BTreeMap::new();
     for at in 0..count.min(main.len() / PAGE_BYTES) {
         let start = (long(pages, 4 * (count + 1 + at))? as usize & 0x3F_FFFF) * PAGE_BYTES;
         let page = main.get(start..start + PAGE_BYTES)?;
@@ -61,17 +67,16 @@ pub fn read_settings<'a>(
 
 /// The styles by their numbers, with all that they inherit.
 pub fn read_styles(sheet: &[u8]) -> Option<Vec<Properties>> {
-    let (mut at, head_bytes) = (2 + usize::from(short(sheet, 0)?), usize::from(short(sheet, 4)?));
+    let mut at = 2 + usize::from(short(sheet, 0)?);
+    let head_bytes = usize::from(short(sheet, 4)?);
     let counted = |bytes, at: usize| <[u8]>::get(bytes, at + 2..at + 2 + usize::from(short(bytes, at)?));
     let mut styles = Vec::new();
     for _ in 0..short(sheet, 2)? {
         let style = counted(sheet, at)?;
         at += 2 + style.len().next_multiple_of(2);
         let own = || {
-            let (kind, start) = (
-                short(style, 2)?,
-                head_bytes + 4 + 2 * usize::from(short(style, head_bytes)?),
-            );
+            let kind = short(style, 2)?;
+            let start = head_bytes + 4 + 2 * usize::from(short(style, head_bytes)?);
             let first = counted(style, start)?;
             let settings = match kind & 0xF {
                 1 => [
@@ -148,9 +153,11 @@ pub fn read_lists(definitions: &[u8], lists: &[u8]) -> Option<HashMap<u32, List>
         };
         rest = rest.get(4..).unwrap_or_default();
         for _ in 0..head[12] {
-            let (start, flags) = (long(rest, 0)? as i32, long(rest, 4)?);
+            let start = long(rest, 0)? as i32;
+            let flags = long(rest, 4)?;
             let at = (flags as usize & 0xF).min(LEVELS - 1);
-            (rest, list.restarts[at]) = (rest.get(8..)?, flags & 0x10 != 0);
+            rest = rest.get(8..)?;
+            list.restarts[at] = flags & 0x10 != 0;
             if flags & 0x20 != 0 {
                 list.levels[at] = read_level(&mut rest)?;
             } else if list.restarts[at] {

@@ -32,10 +32,8 @@ impl Properties {
     /// Takes over what the properties of a run set.
     fn set_run(&mut self, run: &Element) {
         for property in &run.children {
-            let (value, is_on) = (
-                property.attribute("val").unwrap_or_default(),
-                property.flag("val").or(Some(true)),
-            );
+            let value = property.attribute("val").unwrap_or_default();
+            let is_on = property.flag("val").or(Some(true));
             match property.name.as_str() {
                 "vanish" => self.is_hidden = is_on,
                 "strike" => self.is_struck = is_on,

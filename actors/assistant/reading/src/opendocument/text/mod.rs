@@ -355,7 +355,8 @@ impl Text {
             .rev()
             .take_while(|(inherited, _)| inherited.is_text)
         {
-            (inherited.is_removed, inherited.font.look.is_hidden) = (true, true);
+            inherited.is_removed = true;
+            inherited.font.look.is_hidden = true;
         }
         let before = self.flow.take_paragraph();
         self.flow.push(&before, self.inherited().font);

@@ -168,7 +168,7 @@ impl Tally {
         let has_codes = self.forms.iter().any(|seen| seen.form == Form::Code);
         if !self.is_most(fitting_count) || (has_codes && matches!(reading, Reading::Numbers(_))) {
             let is_identifier = has_codes && self.forms.iter().all(Seen::is_plain);
-            return Column::text(flaw.filter(|_| !is_identifier));
+            return Column::text(if !is_identifier { flaw } else { None });
         }
         let with_decimals = || fitting().filter(|seen| !reading.has_thousands(&seen.form));
         let decimals = with_decimals()

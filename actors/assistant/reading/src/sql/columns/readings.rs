@@ -253,7 +253,9 @@ impl Numbers {
             // "1.200" beside "500" hardly has decimals, even if a few other cells have.
             let is_unlikely = has_hundreds && having(Separator::Either(sign)) > certain;
             let cell = signs.into_iter().find_map(|sign| with(Separator::Either(sign)));
-            if let Some(cell) = cell.filter(|_| is_unlikely || (certain == 0 && !table.is_sign_certain)) {
+            if let Some(cell) = cell
+                && (is_unlikely || (certain == 0 && !table.is_sign_certain))
+            {
                 let sign = if sign == DecimalSign::Comma {
                     "comma"
                 } else {
@@ -351,7 +353,9 @@ impl Dates {
                 Some(table.is_day_first)
             }
             (None, None) => {
-                if let Some(seen) = with(Order::Either('-')).filter(|_| table.sign == DecimalSign::Point) {
+                if table.sign == DecimalSign::Point
+                    && let Some(seen) = with(Order::Either('-'))
+                {
                     let cell = &seen.example;
                     doubts.push(format!(
                         "The order in dates such as {cell} is ambiguous; they were read as day-month."

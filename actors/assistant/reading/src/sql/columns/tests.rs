@@ -200,10 +200,8 @@ const MINUSES: [&str; 4] = ["-#", "−#", "(#)", "#-"];
 
 fn written(number: i64, decimals: u32, digits: usize, unit: &str, minus: &str) -> String {
     let (thousands, point, length, zero) = DIGITS[digits];
-    let (whole, fraction) = (
-        number.abs() / 10_i64.pow(decimals),
-        number.abs() % 10_i64.pow(decimals),
-    );
+    let whole = number.abs() / 10_i64.pow(decimals);
+    let fraction = number.abs() % 10_i64.pow(decimals);
     let mut text = whole.to_string();
     for at in (1..text.len().saturating_sub(2)).rev().step_by(length) {
         text.insert_str(at, thousands);

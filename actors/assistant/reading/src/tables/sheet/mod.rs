@@ -66,7 +66,7 @@ impl RowWriter {
         while cells.last().is_some_and(String::is_empty) {
             cells.pop();
         }
-        if let Some(last) = cells.last_mut().filter(|_| is_hidden) {
+        if is_hidden && let Some(last) = cells.last_mut() {
             Remark::HiddenRow.push_to(last);
         }
         if cells.is_empty() {
@@ -109,7 +109,8 @@ impl RowWriter {
     /// The rest, when there are no more rows.
     pub fn finish(&mut self) -> String {
         self.settle();
-        (self.open, self.is_after_gap) = (None, false);
+        self.open = None;
+        self.is_after_gap = false;
         std::mem::take(&mut self.text)
     }
 
@@ -158,13 +159,14 @@ impl RowWriter {
         };
         let columns = table.iter().map(Vec::len).max().unwrap_or_default();
         let has_names = names_columns(header, below);
-        let grouped = above
-            .split_last()
-            .filter(|_| has_names)
-            .and_then(|(groups, above)| {
+        let grouped = if has_names {
+            above.split_last().and_then(|(groups, above)| {
                 let names = grouped_names(header, groups)?;
                 Some((names, above))
-            });
+            })
+        } else {
+            None
+        };
         let (names, below, above) = match grouped {
             Some((names, above)) => (names, below, above),
             None if has_names => (header.clone(), below, above),
@@ -342,9 +344,10 @@ fn grouped_names(header: &[String], groups: &[String]) -> Option<Vec<String>> {
             group = own;
         }
         // Merged cells have the same name in both rows.
-        match group == name {
-            true => name.clone(),
-            false => format!("{} {name}", before_remarks(group)).trim().to_owned(),
+        if group == name {
+            name.clone()
+        } else {
+            format!("{} {name}", before_remarks(group)).trim().to_owned()
         }
     });
     Some(named.collect())

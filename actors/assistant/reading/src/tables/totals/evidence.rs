@@ -48,7 +48,8 @@ pub struct Allowed {
 
 /// How a figure follows from others, whose last digit has this place.
 pub fn fit(figure: i128, Sum { sum, count }: Sum, place: i128, allowed: Allowed) -> Option<Fit> {
-    let (error, rows) = ((figure - sum).abs(), count as i128);
+    let error = (figure - sum).abs();
+    let rows = count as i128;
     let rounding = || place * count.isqrt() as i128;
     match () {
         () if figure == 0 || count == 0 => None,
@@ -77,11 +78,15 @@ pub fn arithmetic(
     fits: &[Option<Fit>],
     follows_total: bool,
 ) -> Option<Arithmetic> {
-    let (mut sums, mut repeat, mut size, mut against) = (Vec::new(), None, 0, 0.0);
+    let mut sums = Vec::new();
+    let mut repeat = None;
+    let mut size = 0;
+    let mut against = 0.0;
     let mut average = None;
     for (column, figure) in line.figures().filter(|(_, figure)| *figure != 0) {
         let others = rows.iter().filter_map(|row| row.figure(column));
-        let (min, max) = (others.clone().min(), others.clone().max());
+        let min = others.clone().min();
+        let max = others.clone().max();
         let count = others.clone().filter(|other| *other != 0).count();
         // Other figures may cancel each other.
         let is_repeat = others.clone().any(|other| other == figure);
@@ -189,7 +194,8 @@ impl Form {
 /// The bytes that two texts share at their beginning and at their end.
 fn shared_ends(one: &str, other: &str) -> [usize; 2] {
     let is_same = |(one, other): &(u8, u8)| one == other;
-    let (one, other) = (one.bytes(), other.bytes());
+    let one = one.bytes();
+    let other = other.bytes();
     [
         one.clone().zip(other.clone()).take_while(is_same).count(),
         one.rev().zip(other.rev()).take_while(is_same).count(),

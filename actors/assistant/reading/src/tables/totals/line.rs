@@ -38,9 +38,10 @@ pub enum Entry {
 
 impl Entry {
     pub fn of(number: f64) -> Self {
-        match number.abs() < FIGURE_MAX {
-            true => Self::Figure((number * ONE as f64).round() as i128),
-            false => Self::Words,
+        if number.abs() < FIGURE_MAX {
+            Self::Figure((number * ONE as f64).round() as i128)
+        } else {
+            Self::Words
         }
     }
 }
@@ -83,7 +84,8 @@ pub fn lines<'a>(rows: &'a [Row<'a>], mut entries: Vec<Vec<Entry>>) -> Vec<Line<
             let mut figures = lines[at].figures();
             !other.is_certain() && figures.any(|(column, own)| own > 0 && other.figure(column) > Some(own))
         };
-        let (above, below) = (&lines[..at], &lines[at + 1..]);
+        let above = &lines[..at];
+        let below = &lines[at + 1..];
         lines[at].is_too_small = lines[at].is_called_total()
             && lines[at].label.contains(TOTAL)
             && above

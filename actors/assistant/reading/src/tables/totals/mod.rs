@@ -88,7 +88,9 @@ impl Totals {
         let mut follows_total = false;
         for at in lines.len().saturating_sub(TAIL_ROWS_MAX)..lines.len() {
             let line = lines[at];
-            if let Some(total) = totals.last().filter(|_| !self.left_out.contains(&line.row.at)) {
+            if let Some(total) = totals.last()
+                && !self.left_out.contains(&line.row.at)
+            {
                 let kept = lines[..at].iter().rev().copied();
                 let kept = kept.filter(|line| !self.left_out.contains(&line.row.at));
                 let kept: Vec<&Line<'_>> = kept.take(evidence::ROWS_COMPARED_MAX).collect();
@@ -107,7 +109,7 @@ impl Totals {
         }
         let mut numbers = lines.iter().map(|line| line.row.at);
         let last_kept = numbers.rfind(|number| !self.left_out.contains(number));
-        self.grand = grand.filter(|_| grand > last_kept);
+        self.grand = if grand > last_kept { grand } else { None };
     }
 }
 

@@ -65,7 +65,8 @@ impl<'a> Order<'a> {
 
     /// Whether a row may be the first of a group: it follows a heading or the first row, or has another first cell.
     fn begins_group(&self, at: usize) -> bool {
-        let (row, before) = (self.lines[at].row, self.lines[at.saturating_sub(1)].row);
+        let row = self.lines[at].row;
+        let before = self.lines[at.saturating_sub(1)].row;
         let is_named = self.lines[at].entries[0] != Entry::Empty && row.cell(0) != before.cell(0);
         at == 1 || row.at.abs_diff(before.at) > 1 || is_named
     }
@@ -122,9 +123,11 @@ pub fn readings(order: &Order<'_>, mut first: Reading) -> Vec<(Reading, BTreeSet
     }
     let columns = first.now.sums.len().max(order.places.len());
     first.now.sums.resize(columns, Sum::default());
-    let (mut readings, mut found) = (vec![first], Vec::new());
+    let mut readings = vec![first];
+    let mut found = Vec::new();
     for (at, line) in order.lines.iter().enumerate() {
-        let (is_certain, begins_group) = (line.is_certain(), order.begins_group(at));
+        let is_certain = line.is_certain();
+        let begins_group = order.begins_group(at);
         let mut branches = Vec::new();
         for reading in &mut readings {
             match reading.best_match(order, at, &found) {
@@ -213,7 +216,7 @@ impl Reading {
         }
         self.grand = is_grand
             .then_some(line.row.at)
-            .or(self.grand.filter(|_| self.open == 0));
+            .or(if self.open == 0 { self.grand } else { None });
         self.now.groups += usize::from(self.open > 0);
         self.open = 0;
         self.starts.push(Start {
@@ -235,8 +238,10 @@ impl Reading {
 
     fn matched(&self, order: &Order<'_>, at: usize, place: Option<usize>, found: &[Found]) -> Option<Match> {
         let start = place.map_or(&self.guessed, |place| &self.starts[place]);
-        let (line, neighbour) = (order.lines[at], order.lines[at.checked_sub(1)?]);
-        let (count, follows_total) = (self.now.rows - start.rows, self.open == 0);
+        let line = order.lines[at];
+        let neighbour = order.lines[at.checked_sub(1)?];
+        let count = self.now.rows - start.rows;
+        let follows_total = self.open == 0;
         if count < if place.is_some() { 1 } else { 2 } {
             return None;
         }
@@ -251,10 +256,8 @@ impl Reading {
             rough: order.is_down && behind == 1 && place == Some(0),
         };
         let fit = |column: usize| {
-            let (now, before) = (
-                self.now.sums[column],
-                start.sums.get(column).copied().unwrap_or_default(),
-            );
+            let now = self.now.sums[column];
+            let before = start.sums.get(column).copied().unwrap_or_default();
             let sum = Sum {
                 sum: now.sum - before.sum,
                 count: now.count - before.count,

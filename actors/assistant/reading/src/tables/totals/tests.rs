@@ -140,9 +140,11 @@ proptest! {
             let label = if has_group_column { format!("{group}|{item}") } else if item.is_empty() { group.to_owned() } else { item.to_owned() };
             format!("|{label}|{}.{:02}|", cents / 100, cents % 100)
         };
-        let (mut rows, mut all) = (Vec::new(), 0);
+        let mut rows = Vec::new();
+let mut all = 0;
         for (items, name) in groups.iter().zip(&names) {
-            let (first, sum) = (rows.len(), items.iter().map(|(_, cents)| cents).sum());
+            let first = rows.len();
+let sum = items.iter().map(|(_, cents)| cents).sum();
             rows.extend(items.iter().map(|(item, cents)| (line(name, item, *cents), false)));
             if has_subtotals {
                 rows.insert(if is_above { first } else { rows.len() }, (line(name, "", sum), true));

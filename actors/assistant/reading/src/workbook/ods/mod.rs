@@ -29,7 +29,8 @@ const ROWS_MAX: usize = 16 * 1024 * 1024;
 
 /// Whether an OpenDocument file is a spreadsheet, by the first element of its body: not every program writes the media type.
 pub fn is_spreadsheet(file: &[u8]) -> bool {
-    let (mut is_in_body, mut is_spreadsheet) = (false, false);
+    let mut is_in_body = false;
+    let mut is_spreadsheet = false;
     if let Ok(mut archive) = zip::ZipArchive::new(Cursor::new(file))
         && let Ok(content) = archive.by_name(CONTENT)
     {
@@ -54,7 +55,8 @@ pub fn read(file: Vec<u8>, sink: &mut Sink<'_>) -> Result<(), ReadError> {
     let mut archive = attached.clone();
     let mut styles = Styles::default();
     archive.visit_intact("styles.xml", |node| styles.take(&node));
-    let (mut sheets, mut outside) = (0, Outside::default());
+    let mut sheets = 0;
+    let mut outside = Outside::default();
     archive.visit(CONTENT, |node| {
         match node {
             node if sheets == 0 && !matches!(node, Node::Start("table", _)) => styles.take(&node),
@@ -65,7 +67,9 @@ pub fn read(file: Vec<u8>, sink: &mut Sink<'_>) -> Result<(), ReadError> {
         Ok(())
     })?;
     begin(sheets, sink)?;
-    let (mut table, mut outside, mut pictures_left) = (None::<Table>, Outside::default(), PICTURES_MAX);
+    let mut table = None::<Table>;
+    let mut outside = Outside::default();
+    let mut pictures_left = PICTURES_MAX;
     archive.visit(CONTENT, |node| {
         match (&node, &mut table) {
             (node, table) if outside.takes(node) => {
@@ -231,7 +235,9 @@ impl Table {
             (Node::Start("table-row", tag), _) => {
                 self.rows = number(tag, "number-rows-repeated").unwrap_or(1);
                 self.row_style = attribute(tag, "default-cell-style-name");
-                (self.is_hidden, self.has_pivot_title, self.column) = (is_hidden(tag), false, 0);
+                self.is_hidden = is_hidden(tag);
+                self.has_pivot_title = false;
+                self.column = 0;
                 self.sheet.begin_row(self.row);
             }
             (Node::End("table-row"), _) => self.end_rows(sink)?,
@@ -258,11 +264,14 @@ impl Table {
             repeated: 1,
             ..Begun::default()
         };
-        let (mut style, mut is_text, mut is_share) = (None, false, false);
+        let mut style = None;
+        let mut is_text = false;
+        let mut is_share = false;
         let mut attributes = tag.attributes();
         attributes.with_checks(false);
         for found in attributes.flatten() {
-            let (name, value) = (found.key.local_name(), &*found.value);
+            let name = found.key.local_name();
+            let value = &*found.value;
             let count = || value.parse::<u32>().map_or(1, |count| count as usize);
             match name.as_ref() {
                 "number-columns-repeated" => begun.repeated = count(),
@@ -286,21 +295,20 @@ impl Table {
             }
         }
         let typed = |(number, format)| (number, if is_share { Format::coded("0.00%") } else { format });
-        begun.number = begun.number.filter(|_| !is_text).map(typed);
+        begun.number = if !is_text { begun.number.map(typed) } else { None };
         let default = || self.row_style.as_ref().or(self.columns.get(self.column)).cloned();
         begun.style = style.or_else(default).unwrap_or_default();
         begun.font.is_struck = styles.font(&begun.style, Font::default()).is_struck;
         if is_text {
             begun.text.get_or_insert_default();
         }
-        (self.begun, self.paragraphs) = (begun, Paragraphs::default());
+        self.begun = begun;
+        self.paragraphs = Paragraphs::default();
     }
 
     fn end_cell(&mut self, styles: &Styles) {
-        let (begun, text) = (
-            std::mem::take(&mut self.begun),
-            std::mem::take(&mut self.paragraphs.text),
-        );
+        let begun = std::mem::take(&mut self.begun);
+        let text = std::mem::take(&mut self.paragraphs.text);
         let first = self.column;
         self.column += begun.repeated;
         let formula = begun.formula.find('=').map_or("", |at| &begun.formula[at..]);
@@ -308,7 +316,11 @@ impl Table {
         for column in first..self.column.min(COLUMNS_MAX) {
             let mut cell = match (&begun.number, begun.truth, &begun.text) {
                 (Some((number, of_type)), ..) => {
-                    let shown = Some(text.letters.trim().to_owned()).filter(|_| !is_empty);
+                    let shown = if !is_empty {
+                        Some(text.letters.trim().to_owned())
+                    } else {
+                        None
+                    };
                     let fits = |format: &&Format| !is_empty && format.is_of_time() == of_type.is_of_time();
                     let format = styles.format(&begun.style).filter(fits).unwrap_or(of_type);
                     begun.font.applied(format.cell(*number, shown))
@@ -330,12 +342,14 @@ impl Table {
     }
 
     fn end_rows(&mut self, sink: &mut Sink<'_>) -> Result<(), ReadError> {
-        let (mut cells, first) = (std::mem::take(&mut self.cells), self.row);
+        let mut cells = std::mem::take(&mut self.cells);
+        let first = self.row;
         self.row += self.rows;
         if cells.is_empty() {
-            return match self.rows == 1 {
-                true => self.sheet.end_row(self.is_hidden, sink),
-                false => Ok(()),
+            return if self.rows == 1 {
+                self.sheet.end_row(self.is_hidden, sink)
+            } else {
+                Ok(())
             };
         }
         if self.row > ROWS_MAX {
@@ -386,7 +400,9 @@ impl Table {
 
 /// Reads the titles of a chart; its data is that of a sheet, unless it has a table of its own. Other objects are not read.
 fn embedded(archive: &mut Archive, folder: &str, sheet: &mut Sheet) {
-    let (mut is_chart, mut is_title, mut titles) = (false, false, Paragraphs::default());
+    let mut is_chart = false;
+    let mut is_title = false;
+    let mut titles = Paragraphs::default();
     let styles = Styles::default();
     archive.visit_intact(&format!("{folder}/{CONTENT}"), |node| match node {
         Node::Start("chart", _) => is_chart = true,

@@ -155,13 +155,15 @@ impl Workbook {
                 self.codes.insert(id, code);
             }
             XF => {
-                let (font, id) = (record.short()?, record.short()?);
+                let font = record.short()?;
+                let id = record.short()?;
                 let format = || Format::numbered(id, self.codes.get(&id).map(String::as_str), self.is_1904);
                 self.formats.entry(id).or_insert_with(format);
                 self.styles.push((font, id));
             }
             BOUND_SHEET => {
-                let (offset, [state, kind]) = (record.long()?, record.bytes()?);
+                let offset = record.long()?;
+                let [state, kind] = record.bytes()?;
                 // The others are modules of Visual Basic.
                 if kind <= 2 {
                     self.sheets
@@ -189,15 +191,16 @@ impl Workbook {
                 10_000 | 32_768 => "macintosh".to_owned(),
                 number => format!("windows-{number}"),
             };
-            (self.version, self.has_code_page) =
-                (Version::Biff5(Encoding::for_label(label.as_bytes())?), true);
+            self.version = Version::Biff5(Encoding::for_label(label.as_bytes())?);
+            self.has_code_page = true;
         }
         Some(())
     }
 
     /// Puts the cells of a record; nothing if it ends too early.
     fn put(&self, mut record: Record<'_>, survey: &Survey<'_>, sheet: &mut Sheet) -> Option<()> {
-        let (place, style) = (record.place()?, record.short()?);
+        let place = record.place()?;
+        let style = record.short()?;
         let cell = match record.kind {
             NUMBER => self.number(f64::from_le_bytes(record.bytes()?), style),
             RK => self.number(record.packed_number()?, style),

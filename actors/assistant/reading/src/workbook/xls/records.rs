@@ -41,7 +41,8 @@ impl<'a> Record<'a> {
     /// Goes on with the record that continues this one.
     pub fn go_on(&mut self) -> Option<()> {
         let next = Self::first(self.behind).filter(|next| next.kind == CONTINUE)?;
-        (self.fields, self.behind) = (next.fields, next.behind);
+        self.fields = next.fields;
+        self.behind = next.behind;
         Some(())
     }
 
@@ -101,7 +102,8 @@ impl<'a> Record<'a> {
         let flags = self.byte()?;
         let runs = if flags & 8 == 0 { 0 } else { self.short()? };
         let phonetic_bytes = if flags & 4 == 0 { 0 } else { self.long()? };
-        let (mut units, mut is_wide) = (Vec::new(), flags & 1 != 0);
+        let mut units = Vec::new();
+        let mut is_wide = flags & 1 != 0;
         for _ in 0..length {
             // Each record says anew how wide the characters are.
             if self.fields.is_empty() {
@@ -113,7 +115,9 @@ impl<'a> Record<'a> {
                 self.byte()?.into()
             });
         }
-        let (mut text, mut begin, mut font) = (Text::default(), 0, None);
+        let mut text = Text::default();
+        let mut begin = 0;
+        let mut font = None;
         for _ in 0..runs {
             let end = self.short()?.clamp(begin, length);
             text.push(&String::from_utf16_lossy(&units[begin..end]), font);
@@ -139,7 +143,8 @@ impl<'a> Record<'a> {
     /// The formula of the cell at a place; nothing if it has a token that no sum has.
     pub fn formula(mut self, version: Version, at: Place) -> Option<Vec<Token>> {
         let length = self.short()?;
-        (self.fields, self.behind) = (self.fields.get(..length)?, &[]);
+        self.fields = self.fields.get(..length)?;
+        self.behind = &[];
         let mut tokens = Vec::new();
         while let Some(kind) = self.byte() {
             // Operands come in three classes.
@@ -172,7 +177,8 @@ impl<'a> Record<'a> {
 
     /// A reference to a cell or an area. Those of shared formulas count from the place of each cell.
     fn cells(&mut self, kind: u8, version: Version, at: Place) -> Option<Token> {
-        let (is_area, is_shared) = (kind & 1 != 0, kind & 8 != 0);
+        let is_area = kind & 1 != 0;
+        let is_shared = kind & 8 != 0;
         let first_row = self.short()?;
         let last_row = if is_area { self.short()? } else { first_row };
         let mut corner = |row: usize| {

@@ -44,7 +44,8 @@ pub struct Survey<'a> {
 impl<'a> Survey<'a> {
     /// Surveys the sheet with which a stream begins, and tells `sheet` about it.
     pub fn of(stream: &'a [u8], version: Version, sheet: &mut Sheet) -> Self {
-        let (mut survey, mut at) = (Self::default(), 0);
+        let mut survey = Self::default();
+        let mut at = 0;
         // Whether each part in hand is a chart. Charts repeat their data as cells.
         let mut parts = Vec::new();
         for mut record in records(stream) {
@@ -56,7 +57,9 @@ impl<'a> Survey<'a> {
                     break;
                 }
                 NUMBER | RK | MUL_RK | LABEL | RICH_LABEL | LABEL_SST | BOOL_ERR | FORMULA => {
-                    if let Some(place) = record.place().filter(|_| parts == [false]) {
+                    if let Some(place) = record.place()
+                        && parts == [false]
+                    {
                         survey.cells.push((place.row as u16, at as u32));
                         survey.last_cell = place;
                     }
@@ -73,11 +76,13 @@ impl<'a> Survey<'a> {
     fn take(&mut self, mut record: Record<'a>, version: Version, sheet: &mut Sheet) -> Option<()> {
         match (record.kind, version) {
             (ROW, _) => {
-                let (row, flags) = (record.short()?, record.skip(10)?.byte()?);
+                let row = record.short()?;
+                let flags = record.skip(10)?.byte()?;
                 self.hidden_rows.extend((flags & 0x20 != 0).then_some(row));
             }
             (COLUMN_INFO, _) => {
-                let (first, last) = (record.short()?, record.short()?);
+                let first = record.short()?;
+                let last = record.short()?;
                 if record.skip(4)?.byte()? & 1 != 0 {
                     sheet.hide_columns(first..last + 1);
                 }
@@ -135,7 +140,9 @@ fn pivot(mut view: Record<'_>, mut rows: Record<'_>, sheet: &mut Sheet) -> Optio
     let fields = view.skip(12)?.short().filter(|fields| *fields > 0)?;
     let mut lines = Vec::new();
     for _ in 0..view.skip(6)?.short()? {
-        let (repeated, kind, depth) = (rows.short()?, rows.short()?, rows.short()?);
+        let repeated = rows.short()?;
+        let kind = rows.short()?;
+        let depth = rows.short()?;
         rows.skip(2 + 2 * fields)?;
         lines.push(PivotLine {
             is_total: kind & 0x7FFF != 0,

@@ -19,7 +19,8 @@ fn record(kind: u16, fields: &[&[u8]]) -> Vec<u8> {
 
 /// A workbook of BIFF 5 or 8 (`version` 6) with one sheet.
 fn workbook(version: u8, shared: &[Vec<u8>], cells: &[Vec<u8>]) -> Vec<u8> {
-    let (begin, end) = (record(BOF, &[&[0, version, 0x10, 0]]), record(EOF, &[]));
+    let begin = record(BOF, &[&[0, version, 0x10, 0]]);
+    let end = record(EOF, &[]);
     let name: &[u8] = if version == 5 { b"\x01A" } else { b"\x01\0A" };
     let head = |offset: usize| {
         let sheet = record(BOUND_SHEET, &[&(offset as u32).to_le_bytes(), &[0, 0], name]);

@@ -83,7 +83,9 @@ fn drawing(archive: &mut Archive, path: &str, sheet: &mut Sheet) -> Result<(), R
 
 /// The rows with the totals of a table or a pivot table.
 fn totals(archive: &mut Archive, path: &str, sheet: &mut Sheet) {
-    let (mut location, mut lines, mut are_rows) = (None, Vec::<PivotLine>::new(), false);
+    let mut location = None;
+    let mut lines = Vec::<PivotLine>::new();
+    let mut are_rows = false;
     archive.visit_intact(path, |node| match node {
         Node::Start("table", tag) if number(tag, "totalsRowCount").is_some_and(|rows| rows > 0) => {
             sheet

@@ -85,8 +85,10 @@ impl Workbook {
     }
 
     fn read_styles(&mut self, archive: &mut Archive, path: &str) -> Result<(), ReadError> {
-        let (mut codes, mut fonts, mut font, mut are_of_cells) =
-            (HashMap::new(), Vec::new(), Font::default(), false);
+        let mut codes = HashMap::new();
+        let mut fonts = Vec::new();
+        let mut font = Font::default();
+        let mut are_of_cells = false;
         archive.visit(path, |node| {
             match node {
                 Node::Start("numFmt", tag) => {
@@ -110,7 +112,8 @@ impl Workbook {
     }
 
     fn read_texts(&mut self, archive: &mut Archive, path: &str) -> Result<(), ReadError> {
-        let (mut runs, mut bytes) = (Runs::default(), 0);
+        let mut runs = Runs::default();
+        let mut bytes = 0;
         archive.visit(path, |node| {
             match node {
                 Node::End("si") => {
@@ -135,7 +138,8 @@ fn change_font(font: &mut Font, property: &str, tag: &BytesStart<'_>) {
         "strike" => font.is_struck = attribute(tag, "val").is_none() || is_set(tag, "val"),
         "vertAlign" => {
             let place = attribute(tag, "val").unwrap_or_default();
-            (font.is_raised, font.is_lowered) = (place == "superscript", place == "subscript");
+            font.is_raised = place == "superscript";
+            font.is_lowered = place == "subscript";
         }
         _ => {}
     }
@@ -170,7 +174,8 @@ impl Runs {
 
 /// Excel writes characters that XML lacks as `_x000D_`.
 fn unescaped(text: &str) -> Cow<'_, str> {
-    let (mut plain, mut rest) = (String::new(), text);
+    let mut plain = String::new();
+    let mut rest = text;
     while let Some((before, begun)) = rest.split_once("_x") {
         plain.push_str(before);
         let code = begun
@@ -220,7 +225,8 @@ impl Rows {
         match node {
             Node::Start("row", tag) => {
                 sheet.begin_row(number(tag, "r").map_or(sheet.next_row(), |row| row.saturating_sub(1)));
-                (self.is_hidden, self.column) = (is_set(tag, "hidden"), 0);
+                self.is_hidden = is_set(tag, "hidden");
+                self.column = 0;
             }
             Node::End("row") => sheet.end_row(self.is_hidden, sink)?,
             Node::Start("c", tag) => self.begin_cell(tag),
@@ -236,7 +242,9 @@ impl Rows {
     fn begin_cell(&mut self, tag: &BytesStart<'_>) {
         self.kind.clear();
         self.formula.clear();
-        (self.style, self.shared, self.value) = (0, None, Runs::default());
+        self.style = 0;
+        self.shared = None;
+        self.value = Runs::default();
         let mut attributes = tag.attributes();
         attributes.with_checks(false);
         for attribute in attributes.flatten() {
@@ -282,13 +290,15 @@ impl Rows {
             }
             _ => self.value.text.cell(font),
         };
-        cell.sums_column = match self.formula.is_empty() {
-            true => self
-                .shared
-                .is_some_and(|shared| self.shared_sums.contains(&shared)),
-            false => a1_sums_column(&self.formula, sheet.place(self.column)),
+        cell.sums_column = if self.formula.is_empty() {
+            self.shared
+                .is_some_and(|shared| self.shared_sums.contains(&shared))
+        } else {
+            a1_sums_column(&self.formula, sheet.place(self.column))
         };
-        self.shared_sums.extend(self.shared.filter(|_| cell.sums_column));
+        if cell.sums_column {
+            self.shared_sums.extend(self.shared);
+        }
         sheet.put(self.column, cell);
         self.column += 1;
     }

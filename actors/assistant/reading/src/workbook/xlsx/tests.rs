@@ -17,10 +17,8 @@ fn relations(targets: &[(&str, &str, &str)]) -> String {
 /// A workbook whose sheet has these cells, and refers to files of these kinds.
 fn with_attached(cells: &str, attached: &[(&str, &str)]) -> Vec<u8> {
     let targets: Vec<_> = attached.iter().map(|(kind, _)| (*kind, *kind, *kind)).collect();
-    let (of_workbook, of_sheet) = (
-        relations(&[("r1", "worksheet", "/s.xml"), ("r2", "person", "/person")]),
-        relations(&targets),
-    );
+    let of_workbook = relations(&[("r1", "worksheet", "/s.xml"), ("r2", "person", "/person")]);
+    let of_sheet = relations(&targets);
     let own = [
         ("xl/workbook.xml", "<sheet name=\"Fees\" r:id=\"r1\"/>"),
         ("xl/_rels/workbook.xml.rels", &of_workbook),

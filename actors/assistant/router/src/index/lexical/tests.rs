@@ -67,10 +67,8 @@ fn a_rare_word_in_a_name_beats_a_common_word_in_a_text() {
 fn coverage_does_not_count_absent_values() {
     let indexed = Indexed::of(&[("get_current_time", "in a timezone")]);
     let coverage = |question: &str| indexed.index.coverage(&indexed.question(question), 0);
-    let (with_value, with_foreign_intent) = (
-        coverage("current time of Tokyo"),
-        coverage("current time of arrival"),
-    );
+    let with_value = coverage("current time of Tokyo");
+    let with_foreign_intent = coverage("current time of arrival");
     assert!(with_value > 0.99, "{with_value}");
     assert!(with_foreign_intent < 0.8, "{with_foreign_intent}");
 }

@@ -22,7 +22,8 @@ impl World {
             }
         }
         if self.rng.u32(..500) == 0 {
-            let (from, to) = (self.rng.usize(..NODES), self.rng.usize(..NODES));
+            let from = self.rng.usize(..NODES);
+            let to = self.rng.usize(..NODES);
             let until = self.now + self.rng.u64(100..2_000);
             self.cuts.push_back((from, to, until));
             self.cuts.retain(|cut| cut.2 > self.now);

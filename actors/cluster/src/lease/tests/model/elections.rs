@@ -22,7 +22,8 @@ impl World {
     }
 
     pub(super) fn leads(&mut self, at: usize, term: u64) {
-        (self.leader, self.term) = (at, term);
+        self.leader = at;
+        self.term = term;
         self.nodes[at].voter.leads = true;
         self.after(0, self.catching_up_ms_max, Event::Elected { at, term });
     }

@@ -133,9 +133,12 @@ impl World {
                 self.after(0, self.delay_ms_max, Event::RoundDone { at, term, confirmed });
             }
             Event::RoundDone { at, term, confirmed } => {
-                let (node, start) = (&mut self.nodes[at], self.start);
+                let node = &mut self.nodes[at];
+                let start = self.start;
                 let turn = node.turn.as_mut().filter(|(turn, _)| *turn == term);
-                if let Some(sent_at) = confirmed.filter(|_| turn.is_some()) {
+                if let Some(sent_at) = confirmed
+                    && turn.is_some()
+                {
                     let sent_ms = sent_at.duration_since(start).as_millis() as u64;
                     node.own_round_at = node.own_round_at.max(sent_ms);
                 }

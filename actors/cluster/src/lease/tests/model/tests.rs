@@ -20,7 +20,8 @@ proptest! {
 
 #[test]
 fn requests_are_answered_and_addresses_move_during_faults() {
-    let (mut asks_answered, mut hand_overs) = (0, 0);
+    let mut asks_answered = 0;
+    let mut hand_overs = 0;
     for seed in 0..6 {
         let mut world = World::new(seed, seed % 2 == 0);
         while world.now < RUN_MS {
@@ -148,7 +149,8 @@ fn a_restarted_grantor_respects_leases_granted_before() {
 fn a_leader_that_is_deposed_and_elects_another_at_once_does_not_shorten_its_leases() {
     for seed in 0..20 {
         let mut cut_off = CutOff::new(seed);
-        let (leader, node) = (cut_off.leader, cut_off.node);
+        let leader = cut_off.leader;
+        let node = cut_off.node;
         let deposer = (0..VOTERS)
             .find(|voter| *voter != leader && *voter != node)
             .unwrap();
@@ -172,7 +174,9 @@ fn the_loss_of_a_leader_ends_no_lease_of_other_nodes() {
     const VOTES_MS_MAX: u64 = 30;
     for seed in 0..100 {
         let mut world = World::new(seed, false);
-        (world.is_rough, world.delay_ms_max, world.catching_up_ms_max) = (false, 5, 40);
+        world.is_rough = false;
+        world.delay_ms_max = 5;
+        world.catching_up_ms_max = 40;
         let death = 1_500 + world.rng.u64(0..300);
         while world.now < death {
             world.step_undisturbed();
@@ -207,7 +211,9 @@ fn the_addresses_of_a_silent_leader_move_one_lease_after_its_last_word() {
     const SILENT_AT: u64 = 1_500;
     for seed in 0..10 {
         let mut world = World::new(seed, false);
-        (world.is_rough, world.delay_ms_max, world.catching_up_ms_max) = (false, 5, 40);
+        world.is_rough = false;
+        world.delay_ms_max = 5;
+        world.catching_up_ms_max = 40;
         world.timing = crate::Timing::DEFAULT.settings().lease;
         while world.now < SILENT_AT {
             world.step_undisturbed();

@@ -197,7 +197,8 @@ async fn documents_are_kept_in_pieces_and_forgotten() {
     let store = troupe_store::Store::open(folder.path()).unwrap();
     let documents = Documents::new(&store);
     let name = |text: &str| ServerName::new(text).unwrap();
-    let (one, two) = (name("one"), name("one-two"));
+    let two = name("one-two");
+    let one = name("one");
     let long: String = "日本語 \"quoted\" \\ \n".repeat(20_000);
     documents.put(&one, &long).await.unwrap();
     documents.put(&one, "short").await.unwrap();
@@ -269,7 +270,8 @@ fn schemas_are_bounded_however_often_one_text_is_referred_to() {
         .operations
         .iter()
         .map(|operation| operation.descriptor.raw.get().len());
-    let (largest, all) = (sizes.clone().max().unwrap(), sizes.sum::<usize>());
+    let largest = sizes.clone().max().unwrap();
+    let all = sizes.sum::<usize>();
     assert!(largest < 512 * 1024, "{largest}");
     assert!(all < 128 * 1024 * 1024, "{all}");
     assert!(tools.notes[0].contains("was shortened"), "{:?}", tools.notes);

@@ -46,12 +46,13 @@ impl UpstreamsHandle {
         // These built-in tools are silent while they wait. Each call of a script has its own timeout.
         let waits = server.is_builtin() && matches!(tool().as_deref(), Some(names::RUN_SCRIPT | names::WAIT));
         // The server answers when the task has ended, and reports progress for the call that started it.
-        match waits || method == method::TASKS_RESULT {
-            true => CallTimeout {
+        if waits || method == method::TASKS_RESULT {
+            CallTimeout {
                 idle: timeout.total,
                 ..timeout
-            },
-            false => timeout,
+            }
+        } else {
+            timeout
         }
     }
 

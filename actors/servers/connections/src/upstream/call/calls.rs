@@ -223,7 +223,8 @@ impl CallTable {
             self.deferred.called(caller, call.progress.as_ref());
         }
         let (cancel, cancelled) = oneshot::channel();
-        let (id, began) = (next_call_id(), Instant::now());
+        let id = next_call_id();
+        let began = Instant::now();
         let call_is_own = call.principal.is_none();
         let since = clock::now();
         let entry = Entry {

@@ -88,11 +88,8 @@ pub(in crate::upstream) struct UpstreamConnectionPool {
 
 impl UpstreamConnectionPool {
     pub fn remove_unregistered_files(&self, name: &ServerName) {
-        if let Some(files) = self
-            .settings
-            .server_files
-            .as_ref()
-            .filter(|_| self.servers.find(name).is_none())
+        if let Some(files) = self.settings.server_files.as_ref()
+            && self.servers.find(name).is_none()
         {
             files.remove(name);
         }
@@ -112,7 +109,8 @@ impl UpstreamConnectionPool {
 
     /// Adds a connection, shared or dedicated.
     pub fn insert(&self, pooled_server: &Arc<PooledServer>) {
-        let (name, connection_key) = (&pooled_server.name, &pooled_server.connection_key);
+        let name = &pooled_server.name;
+        let connection_key = &pooled_server.connection_key;
         if connection_key.is_shared() {
             self.update_shared(|shared| {
                 shared.insert(name.clone(), Arc::clone(pooled_server));
@@ -246,7 +244,8 @@ impl UpstreamConnectionPool {
 
     /// All connections, shared and dedicated.
     pub fn all(&self) -> Vec<Arc<PooledServer>> {
-        let (shared, dedicated) = (self.shared.load(), self.dedicated.load());
+        let shared = self.shared.load();
+        let dedicated = self.dedicated.load();
         shared.values().chain(dedicated.values()).cloned().collect()
     }
 

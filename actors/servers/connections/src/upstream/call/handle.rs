@@ -415,9 +415,10 @@ impl UpstreamsHandle {
     /// The state of the connection from a node to a server, if that node has reported one.
     pub fn state_at(&self, name: &ServerName, node: NodeId) -> Option<UpstreamState> {
         let pool = &self.connection_pool;
-        match node == pool.cluster.node_id() {
-            true => Some(pool.pooled_server(name)?.state_for(Audience::Others)),
-            false => pool.remote_statuses.state_at(name, node),
+        if node == pool.cluster.node_id() {
+            Some(pool.pooled_server(name)?.state_for(Audience::Others))
+        } else {
+            pool.remote_statuses.state_at(name, node)
         }
     }
 
@@ -447,14 +448,10 @@ impl UpstreamsHandle {
     }
 
     fn tables(&self) -> Vec<Arc<CallTable>> {
-        let (shared, dedicated) = (
-            self.connection_pool.shared.load(),
-            self.connection_pool.dedicated.load(),
-        );
-        let (builtins, remotes) = (
-            self.connection_pool.builtins.load(),
-            self.connection_pool.remotes.load(),
-        );
+        let shared = self.connection_pool.shared.load();
+        let dedicated = self.connection_pool.dedicated.load();
+        let builtins = self.connection_pool.builtins.load();
+        let remotes = self.connection_pool.remotes.load();
         let live = shared.values().chain(dedicated.values());
         let live = live.map(|pooled_server| Arc::clone(&pooled_server.calls));
         let remote = remotes.values().map(|remote| Arc::clone(&remote.calls));

@@ -171,7 +171,9 @@ impl Lists {
     /// Stores which arguments are mirrored into headers. Over HTTP, tools with invalid annotations are left out, as
     /// the revision requires. Returns the log messages about them.
     fn note_mirrors(&self, tools: &mut Vec<Descriptor>, is_strict: bool) -> Vec<String> {
-        let (mut of_tools, mut left_out, mut refused) = (HashMap::new(), HashMap::new(), Vec::new());
+        let mut of_tools = HashMap::new();
+        let mut left_out = HashMap::new();
+        let mut refused = Vec::new();
         tools.retain(|tool| {
             if !has_annotations(&tool.raw) {
                 return true;
@@ -234,7 +236,8 @@ impl Lists {
 
     /// Caches a list for a limited time, unless it has changed since `epoch`.
     pub fn keep_for(&self, kind: ListKind, epoch: u64, items: &Arc<Vec<Descriptor>>, age_max: Duration) {
-        let (items, until) = (Arc::clone(items), Some(Instant::now() + age_max));
+        let items = Arc::clone(items);
+        let until = Some(Instant::now() + age_max);
         self.keep(kind, epoch, CachedList { items, until });
     }
 
@@ -557,7 +560,8 @@ mod tests {
                 r#"{{"name":"{name}", "inputSchema":{{"properties":{{"a":{{"type":"{kind}","x-mcp-header":"A"}}}}}}}}"#
             )
         };
-        let (right, wrong) = (tool("right", "string"), tool("wrong", "number"));
+        let right = tool("right", "string");
+        let wrong = tool("wrong", "number");
         let page = raw(format!(r#"{{"x":1e99,"tools":[{wrong}, {right}],"ttlMs":5}}"#));
         let left = without_wrong_tools(&page).unwrap();
         assert_eq!(left.get(), format!(r#"{{"x":1e99,"tools":[{right}],"ttlMs":5}}"#));
@@ -579,7 +583,8 @@ mod tests {
 
     #[test]
     fn a_change_that_was_told_since_is_not_told_again() {
-        let (changes, server) = (AnnouncedListChanges::default(), "a".parse().unwrap());
+        let changes = AnnouncedListChanges::default();
+        let server = "a".parse().unwrap();
         let before = Instant::now();
         assert!(!changes.was_announced_since(&server, ListKind::Tools, before));
         changes.announce(&server, ListKind::Tools);

@@ -48,7 +48,8 @@ impl UpstreamsHandle {
 
     /// Counts a refused request of any method, and records it if it is a call. Its server and `name` may be made up.
     pub fn count_refusal(&self, request: &CallContext<'_>, name: Option<&str>, code: Code) {
-        let (gate, server) = (self.gate(), request.server);
+        let gate = self.gate();
+        let server = request.server;
         let is_known = server.is_builtin() || self.connection_pool.servers.registered_at(server).is_some();
         let server = if is_known { server.as_str() } else { "" };
         gate.count_early(&request.principal.name, server, code);

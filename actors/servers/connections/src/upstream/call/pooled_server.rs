@@ -609,9 +609,10 @@ impl PooledServer {
     /// The transport of this connection.
     pub fn transport_to_connect(&self) -> Transport {
         let transport = self.config.transport.lock();
-        match self.is_without_account() {
-            true => transport.without_account_values(),
-            false => transport.clone(),
+        if self.is_without_account() {
+            transport.without_account_values()
+        } else {
+            transport.clone()
         }
     }
 

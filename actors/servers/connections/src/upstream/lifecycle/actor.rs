@@ -107,7 +107,8 @@ impl UpstreamActor {
         attempt: u64,
         ctx: &Context<Self>,
     ) -> impl Future<Output = UpstreamMessage> + Send + use<> {
-        let (pooled_server, secrets) = (Arc::clone(&self.pooled_server), Arc::clone(&self.secrets));
+        let pooled_server = Arc::clone(&self.pooled_server);
+        let secrets = Arc::clone(&self.secrets);
         let bearers = Arc::clone(&self.bearers);
         let on_notice = on_notice(ctx);
         async move {
@@ -141,7 +142,8 @@ impl UpstreamActor {
     }
 
     fn reading_secrets(&self) -> impl Future<Output = UpstreamMessage> + Send + use<> {
-        let (pooled_server, secrets) = (Arc::clone(&self.pooled_server), Arc::clone(&self.secrets));
+        let pooled_server = Arc::clone(&self.pooled_server);
+        let secrets = Arc::clone(&self.secrets);
         let bearers = Arc::clone(&self.bearers);
         async move {
             let transport = pooled_server.transport_to_connect();
@@ -164,15 +166,14 @@ impl UpstreamActor {
         }
         let info = Arc::clone(&connection.info);
         *self.pooled_server.handshake.era.lock() = Some(info.era);
-        self.pooled_server
-            .log
-            .begin_phase(&match connection.is_dormant() {
-                true => "idle: the process starts at the next call".to_owned(),
-                false => format!(
-                    "connected: {} {}, {} era, protocol version {}",
-                    info.server_info.name, info.server_info.version, info.era, info.protocol_version
-                ),
-            });
+        self.pooled_server.log.begin_phase(&if connection.is_dormant() {
+            "idle: the process starts at the next call".to_owned()
+        } else {
+            format!(
+                "connected: {} {}, {} era, protocol version {}",
+                info.server_info.name, info.server_info.version, info.era, info.protocol_version
+            )
+        });
         tracing::info!(server = %self.pooled_server.name, era = %info.era, "connected");
         self.pooled_server.lists.forget_all();
         self.pooled_server.handshake.store_info(&info);
@@ -181,10 +182,8 @@ impl UpstreamActor {
             .set_has_tasks(!info.capabilities["tasks"].is_null());
         self.last_error = None;
         let is_gone = connection.connection_context.is_gone();
-        let (id, reason) = (
-            connection.connection_context.connection,
-            connection.connection_context.reason(),
-        );
+        let id = connection.connection_context.connection;
+        let reason = connection.connection_context.reason();
         self.watch_process(&connection, ctx);
         self.pooled_server.publish(ConnectionState::Ready(connection));
         self.pooled_server.resubscriber.subscriptions_lost();
@@ -249,8 +248,8 @@ impl UpstreamActor {
         if let Some(former) = self.hang_watch.take() {
             former.abort();
         }
-        if let Some(wait) =
-            idle_stop::first_idle_check(&self.pooled_server).filter(|_| connection.is_process())
+        if let Some(wait) = idle_stop::first_idle_check(&self.pooled_server)
+            && connection.is_process()
         {
             ctx.send_after(
                 wait,
@@ -410,10 +409,8 @@ impl Actor for UpstreamActor {
                 self.lifecycle.adopt(Instant::now());
                 self.watch_process(&connection, ctx);
                 if connection.connection_context.is_gone() {
-                    let (connection, reason) = (
-                        connection.connection_context.connection,
-                        connection.connection_context.reason(),
-                    );
+                    let reason = connection.connection_context.reason();
+                    let connection = connection.connection_context.connection;
                     self.noticed(Notice::Gone { connection, reason }, ctx);
                 }
             }
@@ -531,7 +528,7 @@ impl Actor for UpstreamActor {
             "clients_can": pooled_server.connection_key.profile.to_string(),
             "transport": pooled_server.config.transport.lock().kind(),
             "connection": pooled_server.state_with(|error| disclosure::for_others(&pooled_server, error)),
-            "info": pooled_server.handshake.info.load_full().filter(|_| !pooled_server.is_private()),
+            "info": if pooled_server.is_private() { None } else { pooled_server.handshake.info.load_full() },
             "calls_in_flight": pooled_server.calls.len(),
             "calls": pooled_server.calls.begun(),
             "failures": self.lifecycle.failures(),

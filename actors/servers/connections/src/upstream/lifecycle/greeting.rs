@@ -122,13 +122,15 @@ where
     Sending: Future<Output = Result<RawReply, Failure>>,
 {
     let own = dependencies.profile;
-    let all = match dependencies.options.declares_roots {
-        true => Profile::all_shared().with_roots(),
-        false => Profile::all_shared(),
+    let all = if dependencies.options.declares_roots {
+        Profile::all_shared().with_roots()
+    } else {
+        Profile::all_shared()
     };
-    let (profile, fewer) = match own.is_none() && dependencies.is_for_all_clients() {
-        true => (all, vec![all.of_first_revisions(), Profile::NONE]),
-        false => (own, vec![own.of_first_revisions()]),
+    let (profile, fewer) = if own.is_none() && dependencies.is_for_all_clients() {
+        (all, vec![all.of_first_revisions(), Profile::NONE])
+    } else {
+        (own, vec![own.of_first_revisions()])
     };
     let first = initialize_once(dependencies, profile, &initialize).await;
     if first.as_ref().is_err_and(Failure::is_rejection) {

@@ -35,7 +35,9 @@ async fn stays_silent(server: &PooledServer, context: &ConnectionContext, step: 
     context.has_responded.store(false, Ordering::Relaxed);
     let is_silent = || !context.has_responded.load(Ordering::Relaxed) && !context.is_gone();
     tokio::time::sleep(step).await;
-    if let Some(connection) = server.connection().filter(|_| is_silent()) {
+    if let Some(connection) = server.connection()
+        && is_silent()
+    {
         connection.ask_for_any_response();
     }
     let running = || context.calls.sent_over(context.connection);

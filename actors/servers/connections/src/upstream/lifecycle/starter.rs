@@ -108,9 +108,10 @@ impl Starter {
         ctx: &Context<Self>,
     ) -> Result<(), UpstreamError> {
         let is_shared = connection_key.identity.is_shared();
-        let connections_max = match is_shared {
-            true => DEDICATED_OF_SERVER_MAX,
-            false => self.connection_pool.settings.connections_max(transport),
+        let connections_max = if is_shared {
+            DEDICATED_OF_SERVER_MAX
+        } else {
+            self.connection_pool.settings.connections_max(transport)
         };
         let mut dedicated = self.dedicated_to(name);
         dedicated.retain(|other| other.connection_key.identity.is_shared() == is_shared);
@@ -206,10 +207,8 @@ impl Starter {
     /// Starts an actor. If an actor of the server is still ending, because the server moved away and back, waits for
     /// its end.
     async fn start(&self, child: ChildSpec) -> Result<(), StartChildError> {
-        let (supervisor, deadline) = (
-            &self.connection_pool.supervisor,
-            Deadline::within(SUPERVISOR_PATIENCE),
-        );
+        let supervisor = &self.connection_pool.supervisor;
+        let deadline = Deadline::within(SUPERVISOR_PATIENCE);
         let path = match supervisor.start_child(child.clone(), deadline).await {
             Err(StartChildError::AlreadyRunning(path)) => path,
             started => return started,
@@ -281,7 +280,8 @@ impl Starter {
         }
         let mut connections = self.dedicated_to(name);
         connections.extend(self.connection_pool.pooled_server(name));
-        let (mut ended, mut reason) = (Vec::new(), String::new());
+        let mut ended = Vec::new();
+        let mut reason = String::new();
         for pooled_server in &connections {
             match self.transport_of(pooled_server) {
                 Ok(transport) => self.update(pooled_server, &transport),
@@ -383,7 +383,8 @@ impl Starter {
     /// Closes the dedicated connections that have been idle for some time.
     fn end_idle(&self, ctx: &Context<Self>) {
         let dedicated = self.connection_pool.dedicated.load_full();
-        let (idle_max, open_sessions) = (self.idle_max(), self.connection_pool.open_sessions());
+        let idle_max = self.idle_max();
+        let open_sessions = self.connection_pool.open_sessions();
         // The session of all callers lasts as long as the shared connection does.
         let is_unused = |server: &&Arc<PooledServer>| {
             !server.activity.is_used_by(&open_sessions)
@@ -414,7 +415,8 @@ impl Starter {
         });
         // A call that comes too late for it notices that and requests another one.
         pooled_server.move_away();
-        let (connection_pool, pooled_server) = (self.connection_pool.clone(), Arc::clone(pooled_server));
+        let connection_pool = self.connection_pool.clone();
+        let pooled_server = Arc::clone(pooled_server);
         ctx.spawn("end a dedicated connection", async move {
             let until = Instant::now() + DRAIN_TIME_MAX;
             while pooled_server.calls.len() > 0 && Instant::now() < until {

@@ -144,9 +144,10 @@ impl Startup {
             (true, StartTimeout::Own(own)) => ("the packages were not installed", own),
             (false, timeout) => ("the server was not ready", timeout.duration()),
         };
-        let hint = match self.is_process && !self.is_installing() {
-            true => ". If the program is an HTTP server, register its URL instead of the command",
-            false => "",
+        let hint = if self.is_process && !self.is_installing() {
+            ". If the program is an HTTP server, register its URL instead of the command"
+        } else {
+            ""
         };
         format!(
             "{what} within {} ms. Raise the server's start timeout{hint}",

@@ -190,9 +190,10 @@ impl Lifecycle {
     }
 
     fn wait(&mut self, now: Instant, chance: f64) -> LifecycleAction {
-        let (first, retries) = match self.polls_at(now) {
-            true => (POLL_PAUSE, 0),
-            false => (PAUSE_MIN, self.failures),
+        let (first, retries) = if self.polls_at(now) {
+            (POLL_PAUSE, 0)
+        } else {
+            (PAUSE_MIN, self.failures)
         };
         let max = self.pause_max;
         let after = Backoff { first, max }.pause(retries, chance);
@@ -231,7 +232,8 @@ mod tests {
 
     #[test]
     fn the_first_of_many_demands_connects() {
-        let (mut lifecycle, now) = (lifecycle(), Instant::now());
+        let mut lifecycle = lifecycle();
+        let now = Instant::now();
         assert_eq!(
             lifecycle.demanded(now),
             Some(LifecycleAction::Connect { attempt: 1 })
@@ -244,7 +246,8 @@ mod tests {
 
     #[test]
     fn a_lost_server_is_restarted_unasked_and_calls_may_hope() {
-        let (mut lifecycle, now) = (lifecycle(), Instant::now());
+        let mut lifecycle = lifecycle();
+        let now = Instant::now();
         up(&mut lifecycle, now);
         let later = now + STABLE_AFTER;
         let Some(LifecycleAction::Retry { after, attempt }) = lifecycle.lost(later, 1.0) else {
@@ -264,10 +267,12 @@ mod tests {
 
     #[test]
     fn a_lost_server_that_others_start_is_knocked_at_often_while_calls_hope() {
-        let (mut lifecycle, start) = (lifecycle(), Instant::now());
+        let mut lifecycle = lifecycle();
+        let start = Instant::now();
         lifecycle.set_polls(true);
         up(&mut lifecycle, start);
-        let (mut now, mut polls) = (start, 0);
+        let mut now = start;
+        let mut polls = 0;
         let mut todo = lifecycle.lost(now, 1.0);
         while let Some(LifecycleAction::Retry { after, attempt }) = todo {
             now += after;
@@ -287,7 +292,8 @@ mod tests {
 
     #[test]
     fn a_server_that_keeps_ending_is_restarted_ever_more_slowly_and_then_only_when_needed() {
-        let (mut lifecycle, mut now) = (lifecycle(), Instant::now());
+        let mut lifecycle = lifecycle();
+        let mut now = Instant::now();
         up(&mut lifecycle, now);
         let mut pauses = Vec::new();
         while let Some(LifecycleAction::Retry { after, attempt }) = lifecycle.lost(now, 1.0) {
@@ -306,7 +312,8 @@ mod tests {
 
     #[test]
     fn a_server_that_was_never_up_rests_until_it_is_needed() {
-        let (mut lifecycle, now) = (lifecycle(), Instant::now());
+        let mut lifecycle = lifecycle();
+        let now = Instant::now();
         lifecycle.demanded(now);
         assert_eq!(lifecycle.failed(1, now, 0.0), Some(LifecycleAction::Rest));
         assert_eq!(lifecycle.calls_wait_until(), None);
@@ -315,7 +322,8 @@ mod tests {
 
     #[test]
     fn a_missing_secret_does_not_lengthen_the_pause() {
-        let (mut lifecycle, mut now) = (lifecycle(), Instant::now());
+        let mut lifecycle = lifecycle();
+        let mut now = Instant::now();
         for attempt in 1..20 {
             assert_eq!(
                 lifecycle.demanded(now),
@@ -330,7 +338,8 @@ mod tests {
 
     #[test]
     fn a_changed_transport_makes_old_attempts_worthless() {
-        let (mut lifecycle, now) = (lifecycle(), Instant::now());
+        let mut lifecycle = lifecycle();
+        let now = Instant::now();
         assert_eq!(lifecycle.reconfigured(), None, "there was no request");
         lifecycle.demanded(now);
         assert_eq!(

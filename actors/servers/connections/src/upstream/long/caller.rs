@@ -36,7 +36,10 @@ impl UpstreamHandle {
         requested: &str,
         envelope: Envelope<'_>,
     ) -> Option<Duration> {
-        let (pool, _) = self.connection().filter(|_| requested == method::TOOLS_CALL)?;
+        if requested != method::TOOLS_CALL {
+            return None;
+        }
+        let (pool, _) = self.connection()?;
         let tool = || envelope.name().map(String::from);
         pool.servers.answer_within(self.name(), &tool)
     }
@@ -126,7 +129,8 @@ impl Caller<'_> {
             );
             return Err(denied(&self.request, denial.reason));
         }
-        let (mut chosen_id, mut losses) = (self.options.long_call, 0);
+        let mut chosen_id = self.options.long_call;
+        let mut losses = 0;
         let registered_at = self.pool.servers.registered_at(self.request.server);
         loop {
             let knows_id = chosen_id.is_some();
@@ -233,7 +237,8 @@ impl Caller<'_> {
     /// approval.
     async fn ended(&self, id: LongCallId) -> Result<RunnerEnd, UpstreamError> {
         let is_to_start = |call: &KeptCall| call.needs_runner() && call.approval().is_none();
-        let (mut runner_end, mut has_dispatched) = (RunnerEnd::Done, false);
+        let mut runner_end = RunnerEnd::Done;
+        let mut has_dispatched = false;
         loop {
             let call = self
                 .kept
@@ -299,7 +304,8 @@ impl Caller<'_> {
         let deadline = Deadline::within(READ_WITHIN);
         let outcome = self.kept.outcome(id, deadline).await;
         // The call has its record, but its caller gets no result.
-        let (client, server) = (&self.request.principal.name, self.request.server.as_str());
+        let client = &self.request.principal.name;
+        let server = self.request.server.as_str();
         let outcome =
             outcome.inspect_err(|error| self.pool.gate.count_early(client, server, error.code()))?;
         if outcome.reply.is_ok() {
@@ -352,7 +358,8 @@ impl Caller<'_> {
     }
 
     fn order(&self, id: LongCallId) -> Order {
-        let (options, principal) = (self.options, self.request.principal);
+        let options = self.options;
+        let principal = self.request.principal;
         Order {
             id,
             server: self.request.server.clone(),

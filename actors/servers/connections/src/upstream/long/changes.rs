@@ -24,7 +24,10 @@ impl UpstreamHandle {
         if requested != method::TOOLS_CALL {
             return Vec::new();
         }
-        let (Some(kept), Some(principal)) = (self.gate().kept(), &options.principal) else {
+        let Some(kept) = self.gate().kept() else {
+            return Vec::new();
+        };
+        let Some(principal) = &options.principal else {
             return Vec::new();
         };
         let mut open = kept.open_calls(self.name(), principal);

@@ -215,7 +215,8 @@ impl UpstreamsHandle {
             ..CallContext::new(&source, principal, &call.server, method::TASKS_RESULT, None)
         };
         let decided = if self.gate().needs_annotations(&request) {
-            let (on_behalf_of, deadline) = (OnBehalfOf::principal(principal), Deadline::within(READ_WITHIN));
+            let on_behalf_of = OnBehalfOf::principal(principal);
+            let deadline = Deadline::within(READ_WITHIN);
             let upstream = self.get_for(&call.server, &on_behalf_of, deadline).await?;
             upstream.decide_again(&request, deadline).await
         } else {

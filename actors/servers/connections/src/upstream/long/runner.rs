@@ -325,17 +325,20 @@ impl Runner {
         let options = CallOptions {
             progress: Some(sender),
             questions: listener.questions.clone(),
-            began: Instant::now()
-                .checked_sub(order.age)
-                .filter(|_| !self.has_approval()),
+            began: if !self.has_approval() {
+                Instant::now().checked_sub(order.age)
+            } else {
+                None
+            },
             ..order.options(pool)
         };
         let upstream = order.connect(pool, options.connect_deadline()).await?;
         // The last progress is kept, also if the caller has not asked for progress.
         let has_token = Envelope::read(Some(params)).progress_token().is_some();
-        let params = match has_token {
-            true => None,
-            false => frame::with_progress_token(Some(params), next_call_id()),
+        let params = if has_token {
+            None
+        } else {
+            frame::with_progress_token(Some(params), next_call_id())
         };
         let params = params.unwrap_or_else(|| self.job.params.clone());
         let mut request =

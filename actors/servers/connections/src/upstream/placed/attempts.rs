@@ -94,10 +94,7 @@ impl<'a> Attempts<'a> {
             }
             RemoteCallError::NotAsked(error) => (error, self.retry_budget.wait().await),
         };
-        match may_retry {
-            true => Ok(()),
-            false => Err(error),
-        }
+        if may_retry { Ok(()) } else { Err(error) }
     }
 
     /// Whether the server is moving, or its placement has changed during the last attempt.

@@ -66,11 +66,13 @@ impl UpstreamsHost {
             uploads: Arc::default(),
             asked: Arc::default(),
         };
-        let (uploads, asked) = (Arc::clone(&host.uploads), Arc::clone(&host.asked));
+        let uploads = Arc::clone(&host.uploads);
+        let asked = Arc::clone(&host.asked);
         connection_pool
             .cluster
             .serve(ANSWERS, move |(server, question), _| {
-                let (uploads, asked) = (Arc::clone(&uploads), Arc::clone(&asked));
+                let uploads = Arc::clone(&uploads);
+                let asked = Arc::clone(&asked);
                 async move {
                     let host_state = HostState {
                         uploads: &uploads,
@@ -100,7 +102,8 @@ impl EntityHost for UpstreamsHost {
         context: EntityContext,
     ) -> BoxFuture<'static, Result<Answered, ServiceError>> {
         let connection_pool = OpaqueArc::upgrade(&self.connection_pool);
-        let (uploads, asked) = (Arc::clone(&self.uploads), Arc::clone(&self.asked));
+        let uploads = Arc::clone(&self.uploads);
+        let asked = Arc::clone(&self.asked);
         Box::pin(async move {
             let connection_pool = connection_pool.ok_or_else(ServiceError::stopping)?;
             // The key of a person's connection is `SERVER/PERSON`.
@@ -538,8 +541,9 @@ fn connection_key_of(question: &Question) -> ConnectionKey {
 
 /// The capabilities of a request's client. The key of a process for all clients has none.
 fn profile_of(connection_key: &ConnectionKey, client: &ClientCapabilities) -> Profile {
-    match connection_key.profile.is_none() {
-        true => Profile::of(client),
-        false => connection_key.profile,
+    if connection_key.profile.is_none() {
+        Profile::of(client)
+    } else {
+        connection_key.profile
     }
 }

@@ -89,10 +89,10 @@ pub(super) fn is_process(transport: &Transport) -> bool {
 fn why_away(cluster: &ClusterHandle, name: &ServerName) -> Option<String> {
     let placement = cluster.placement_of(name.as_str())?;
     let node = *placement.nodes.first()?;
-    let stays = placement
-        .stays
-        .as_ref()
-        .filter(|_| !cluster.membership().is_alive(node))?;
+    let stays = placement.stays.as_ref()?;
+    if cluster.membership().is_alive(node) {
+        return None;
+    }
     let remedy = format!("`troupe server move {name} NODE --leave-files`");
     Some(match cluster.membership().members.get(&node) {
         Some(member) => format!(

@@ -275,7 +275,8 @@ impl Remote {
         connection_key: &ConnectionKey,
         deadline: Deadline,
     ) -> Result<(Arc<Vec<Descriptor>>, bool), RemoteCallError> {
-        let (address, connection_key) = (self.address(connection_key), connection_key.clone());
+        let address = self.address(connection_key);
+        let connection_key = connection_key.clone();
         let text = self
             .text(
                 &address,
@@ -445,7 +446,8 @@ impl Remote {
     }
 
     fn trouble(&self, what: &str, began: Instant, error: ClusterError) -> RemoteCallError {
-        let (server, method) = (self.name.clone(), what.to_owned());
+        let server = self.name.clone();
+        let method = what.to_owned();
         match &error {
             ClusterError::DeadlineExceeded => RemoteCallError::Final(self.too_late(what, began.elapsed())),
             ClusterError::Lost { node } => RemoteCallError::Lost(UpstreamError::Died {

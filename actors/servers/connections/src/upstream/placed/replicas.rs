@@ -32,7 +32,8 @@ pub(super) struct Chosen<'a> {
 impl Replicas {
     /// Of equally busy replicas, the one that has waited longest. `calls_at_least` has the calls that other nodes are known to make.
     pub fn choose(&self, nodes: &[NodeId], calls_at_least: impl Fn(NodeId) -> usize) -> Option<Chosen<'_>> {
-        let (mut replicas, now) = (self.0.lock(), Instant::now());
+        let mut replicas = self.0.lock();
+        let now = Instant::now();
         replicas.retain(|node, replica| replica.calls > 0 || nodes.contains(node));
         let mut ranked = Vec::with_capacity(nodes.len());
         for node in nodes {
@@ -80,7 +81,9 @@ mod tests {
         let nodes = [1, 2, 3].map(|number| NodeId::from_ulid(ulid::Ulid(number)));
         let replicas = Replicas::default();
         let choose = || replicas.choose(&nodes, |_| 0).unwrap();
-        let (first, second, third) = (choose(), choose(), choose());
+        let first = choose();
+        let second = choose();
+        let third = choose();
         assert_eq!([first.node, second.node, third.node], nodes);
         drop(second);
         let again = choose();

@@ -179,9 +179,10 @@ impl PlacedServer {
     /// The result of a request as the caller sees it: the owner of an account can log in again.
     pub fn for_account_owner<T>(&self, result: Result<T, UpstreamError>) -> Result<T, UpstreamError> {
         let identity = &self.connection_key.identity;
-        match self.is_of_account() {
-            true => self.connection_pool.for_owner(&self.name, identity, result),
-            false => result,
+        if self.is_of_account() {
+            self.connection_pool.for_owner(&self.name, identity, result)
+        } else {
+            result
         }
     }
 
@@ -229,7 +230,7 @@ impl PlacedServer {
                 RemoteCallError::Final(error) => is_not_started(error),
                 other => !matches!(other, RemoteCallError::Lost(_)),
             };
-            if let Some(chosen) = chosen.filter(|_| is_untouched) {
+            if is_untouched && let Some(chosen) = chosen {
                 chosen.avoid();
                 if chosen.has_alternative && !options.deadline.is_over() {
                     continue;
@@ -392,7 +393,8 @@ impl PlacedServer {
         {
             return None;
         }
-        let (membership, own) = (cluster.membership(), cluster.node_id());
+        let membership = cluster.membership();
+        let own = cluster.node_id();
         let is_linked = |node| cluster.links().is_none_or(|links| links.is_up(node));
         let mut nodes = placement.distinct_nodes();
         nodes.retain(|node| membership.is_alive(*node) && (*node == own || is_linked(*node)));

@@ -88,10 +88,8 @@ async fn a_new_token_is_used_at_once_and_without_one_the_process_ends() {
     let (bed, ada, ben) = bed().await;
     bed.set_account_token(&account_of(&ada), Some("first"));
     bed.set_account_token(&account_of(&ben), Some("token-of-ben"));
-    let (first, other) = (
-        call(&bed, "pid", &ada).await.unwrap(),
-        call(&bed, "pid", &ben).await.unwrap(),
-    );
+    let first = call(&bed, "pid", &ada).await.unwrap();
+    let other = call(&bed, "pid", &ben).await.unwrap();
     bed.set_account_token(&account_of(&ada), Some("second"));
     bed.logged(&format!("end {first}")).await;
     assert_eq!(call(&bed, "token", &ada).await.unwrap(), "Token second");

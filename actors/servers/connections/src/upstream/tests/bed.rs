@@ -58,9 +58,10 @@ impl ServerSource for Book {
 
     fn accounts(&self, name: &ServerName) -> Accounts {
         let transport = self.find(name).and_then(|server| server.transport);
-        match transport.is_some_and(|transport| !transport.account_values().is_empty()) {
-            true => Accounts::Personal,
-            false => Accounts::Shared,
+        if transport.is_some_and(|transport| !transport.account_values().is_empty()) {
+            Accounts::Personal
+        } else {
+            Accounts::Shared
         }
     }
 
@@ -104,7 +105,8 @@ impl SecretSource for Book {
             text = text.replace(&format!("${{secret:{secret}}}"), value);
         }
         if text.contains("${secret:mine/") {
-            let (code, reason) = (Code::SecretNotFound, "a value is missing".to_owned());
+            let code = Code::SecretNotFound;
+            let reason = "a value is missing".to_owned();
             return async move { Err(SecretFailure { code, reason }) }.boxed();
         }
         async move {
@@ -136,7 +138,8 @@ impl SecretSource for Book {
         let mut logins = self.logins.lock();
         let kept = logins.get(server).map(|kept| kept.expose_secret().to_owned());
         if in_place_of.is_some_and(|expected| kept.as_deref() != Some(expected.expose_secret())) {
-            let (code, reason) = (Code::WriteConflict, "another login is kept".to_owned());
+            let code = Code::WriteConflict;
+            let reason = "another login is kept".to_owned();
             return async move { Err(SecretFailure { code, reason }) }.boxed();
         }
         logins.insert(server.clone(), login);
@@ -197,10 +200,8 @@ impl Bed {
             account_values: Mutex::default(),
             secret_changes: broadcast::Sender::new(64),
         });
-        let (servers, secrets) = (
-            Arc::clone(&book) as Arc<dyn ServerSource>,
-            Arc::clone(&book) as Arc<dyn SecretSource>,
-        );
+        let servers = Arc::clone(&book) as Arc<dyn ServerSource>;
+        let secrets = Arc::clone(&book) as Arc<dyn SecretSource>;
         let path = ActorPath::new("node/upstreams");
         let (upstreams, child) = UpstreamsHandle::build(&system, path, settings, servers, secrets, cluster);
         let root = testkit::start(&system, vec![child]).await.unwrap();
@@ -281,7 +282,8 @@ impl Bed {
         let log = self.folder.path().join("log").to_string_lossy().into_owned();
         let env = [("LOG", log.as_str()), ("TOKEN", token)];
         let env = env.map(|(name, value)| (name.to_owned(), value.parse::<SecretTemplate>().unwrap()));
-        let (command, args) = ("sh".to_owned(), vec!["-c".to_owned(), script.to_owned()]);
+        let command = "sh".to_owned();
+        let args = vec!["-c".to_owned(), script.to_owned()];
         Transport::Stdio {
             command,
             args,

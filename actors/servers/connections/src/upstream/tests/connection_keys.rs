@@ -60,7 +60,8 @@ async fn pid(bed: &Bed, who: &Principal, session: Option<&str>) -> String {
 async fn principals_share_a_process_unless_its_entry_forbids_it() {
     let bed = Bed::new().await;
     bed.register_script("shell", LEGACY);
-    let (ann, bob) = (principal("ann"), principal("bob"));
+    let ann = principal("ann");
+    let bob = principal("bob");
     let of_all = pid(&bed, &ann, Some("1")).await;
     assert_eq!(pid(&bed, &bob, Some("2")).await, of_all);
 
@@ -100,7 +101,8 @@ async fn concurrent_first_calls_of_a_principal_start_its_process_once() {
     for number in 0..40 {
         let bed = Arc::clone(&bed);
         calls.spawn(async move {
-            let (who, session) = (principal(["ann", "bob"][number % 2]), number.to_string());
+            let who = principal(["ann", "bob"][number % 2]);
+            let session = number.to_string();
             (number % 2, pid(&bed, &who, Some(&session)).await)
         });
     }

@@ -35,7 +35,8 @@ fn profile(capabilities: serde_json::Value) -> Profile {
 /// The answer of a tool to a client of the older era with these capabilities, which answers every question with a
 /// name.
 pub async fn answer_to(bed: &Bed, server: &str, tool: &str, capabilities: serde_json::Value) -> String {
-    let (who, profile) = (Principal::anonymous(), profile(capabilities));
+    let who = Principal::anonymous();
+    let profile = profile(capabilities);
     let on_behalf_of = OnBehalfOf {
         profile,
         owner: Owner::Principal(&who),

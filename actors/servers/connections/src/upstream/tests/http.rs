@@ -23,7 +23,8 @@ use troupe_outbound::UpstreamError;
 
 #[tokio::test]
 async fn a_legacy_server_gets_a_session_and_keeps_it() {
-    let (bed, server) = (Bed::new().await, serve(Era::Legacy, 0).await);
+    let bed = Bed::new().await;
+    let server = serve(Era::Legacy, 0).await;
     bed.register_url("web", &server.url());
     assert_eq!(text(&bed.call("web", "hello").await.unwrap()), "hello");
     assert_eq!(bed.upstreams.info(&name("web")).unwrap().era, Era::Legacy);
@@ -71,7 +72,8 @@ async fn a_modern_server_that_is_still_starting_is_probed_again() {
         probe_timeout_ms: 50,
         ..UpstreamSettings::default()
     };
-    let (bed, server) = (Bed::with(settings).await, serve(Era::Modern, 0).await);
+    let bed = Bed::with(settings).await;
+    let server = serve(Era::Modern, 0).await;
     server.fake.is_starting.store(true, Ordering::SeqCst);
     bed.register_url("web", &server.url());
     assert_eq!(text(&bed.call("web", "hello").await.unwrap()), "hello");
@@ -81,7 +83,8 @@ async fn a_modern_server_that_is_still_starting_is_probed_again() {
 
 #[tokio::test]
 async fn a_forgotten_session_is_renewed_once_for_all_calls() {
-    let (bed, server) = (Arc::new(Bed::new().await), serve(Era::Legacy, 0).await);
+    let bed = Arc::new(Bed::new().await);
+    let server = serve(Era::Legacy, 0).await;
     bed.register_url("web", &server.url());
     bed.call("web", "hello").await.unwrap();
     server.fake.session.fetch_add(10, Ordering::SeqCst);
@@ -98,7 +101,8 @@ async fn a_forgotten_session_is_renewed_once_for_all_calls() {
 
 #[tokio::test]
 async fn an_unknown_session_is_replaced_however_the_server_says_so() {
-    let (bed, server) = (Bed::new().await, serve(Era::Legacy, 0).await);
+    let bed = Bed::new().await;
+    let server = serve(Era::Legacy, 0).await;
     bed.register_url("web", &server.url());
     bed.call("web", "hello").await.unwrap();
     let rejections = [
@@ -136,7 +140,8 @@ async fn an_unknown_session_is_replaced_however_the_server_says_so() {
 
 #[tokio::test]
 async fn a_notification_reaches_a_server_that_has_forgotten_the_session() {
-    let (bed, server) = (Bed::new().await, serve(Era::Legacy, 0).await);
+    let bed = Bed::new().await;
+    let server = serve(Era::Legacy, 0).await;
     bed.register_url("web", &server.url());
     bed.call("web", "hello").await.unwrap();
     server.fake.session.fetch_add(10, Ordering::SeqCst);
@@ -150,7 +155,8 @@ async fn a_notification_reaches_a_server_that_has_forgotten_the_session() {
 
 #[tokio::test]
 async fn a_call_whose_headers_are_outdated_is_repeated_with_those_of_the_new_list() {
-    let (bed, server) = (Bed::new().await, serve(Era::Modern, 0).await);
+    let bed = Bed::new().await;
+    let server = serve(Era::Modern, 0).await;
     bed.register_url("web", &server.url());
     let upstream = bed.upstreams.get(&name("web"), soon()).await.unwrap();
     let call = || {
@@ -166,7 +172,8 @@ async fn a_call_whose_headers_are_outdated_is_repeated_with_those_of_the_new_lis
 
 #[tokio::test]
 async fn a_request_on_a_modern_stream_ends_its_call_with_an_error() {
-    let (bed, server) = (Bed::new().await, serve(Era::Modern, 0).await);
+    let bed = Bed::new().await;
+    let server = serve(Era::Modern, 0).await;
     bed.register_url("web", &server.url());
     let error = bed.call("web", "asking").await.unwrap_err();
     assert_eq!(error.code(), Code::UpstreamProtocol);
@@ -175,7 +182,8 @@ async fn a_request_on_a_modern_stream_ends_its_call_with_an_error() {
 
 #[tokio::test]
 async fn a_stream_brings_progress_and_then_the_answer() {
-    let (bed, server) = (Bed::new().await, serve(Era::Modern, 0).await);
+    let bed = Bed::new().await;
+    let server = serve(Era::Modern, 0).await;
     bed.register_url("web", &server.url());
     let upstream = bed.upstreams.get(&name("web"), soon()).await.unwrap();
     assert_eq!((upstream.info().era, upstream.era()), (Era::Modern, Era::Modern));
@@ -208,7 +216,8 @@ async fn a_stream_brings_progress_and_then_the_answer() {
 
 #[tokio::test]
 async fn the_messages_of_a_batch_are_read() {
-    let (bed, server) = (Bed::new().await, serve(Era::Legacy, 0).await);
+    let bed = Bed::new().await;
+    let server = serve(Era::Legacy, 0).await;
     bed.register_url("web", &server.url());
     assert_eq!(text(&bed.call("web", "batch").await.unwrap()), "streamed");
     let log = bed.upstreams.log(&name("web"));
@@ -218,7 +227,8 @@ async fn the_messages_of_a_batch_are_read() {
 #[tokio::test]
 async fn a_cancelled_call_closes_the_stream_of_a_modern_server_and_notifies_a_legacy_one() {
     for era in [Era::Modern, Era::Legacy] {
-        let (bed, server) = (Arc::new(Bed::new().await), serve(era, 0).await);
+        let bed = Arc::new(Bed::new().await);
+        let server = serve(era, 0).await;
         bed.register_url("web", &server.url());
         bed.call("web", "hello").await.unwrap();
         let hanging = background(&bed, "web", "hang");
@@ -254,10 +264,8 @@ fn lasting_port() -> u16 {
 
 #[tokio::test]
 async fn calls_wait_for_a_server_that_is_being_restarted() {
-    let (bed, server) = (
-        Arc::new(Bed::new().await),
-        serve(Era::Legacy, lasting_port()).await,
-    );
+    let bed = Arc::new(Bed::new().await);
+    let server = serve(Era::Legacy, lasting_port()).await;
     bed.register_url("web", &server.url());
     bed.call("web", "hello").await.unwrap();
     let in_flight = background(&bed, "web", "late");
@@ -288,7 +296,8 @@ async fn the_error_for_an_unreachable_server_contains_its_name_and_the_reason() 
 
 #[tokio::test]
 async fn arguments_are_sent_as_headers_according_to_the_tools_schema() {
-    let (bed, server) = (Bed::new().await, serve(Era::Modern, 0).await);
+    let bed = Bed::new().await;
+    let server = serve(Era::Modern, 0).await;
     bed.register_url("web", &server.url());
     let upstream = bed.upstreams.get(&name("web"), soon()).await.unwrap();
     let params = raw(json!({"name": "regional", "arguments": {"region": "us-west1"}}));
@@ -317,7 +326,8 @@ async fn arguments_are_sent_as_headers_according_to_the_tools_schema() {
 
 #[tokio::test]
 async fn a_stream_that_a_legacy_server_ends_early_is_resumed() {
-    let (bed, server) = (Bed::new().await, serve(Era::Legacy, 0).await);
+    let bed = Bed::new().await;
+    let server = serve(Era::Legacy, 0).await;
     bed.register_url("web", &server.url());
     assert_eq!(text(&bed.call("web", "interrupted").await.unwrap()), "resumed");
     assert_eq!(
@@ -329,7 +339,8 @@ async fn a_stream_that_a_legacy_server_ends_early_is_resumed() {
 
 #[tokio::test]
 async fn a_broken_stream_is_checked_before_the_requested_pause_ends() {
-    let (bed, server) = (Bed::new().await, serve(Era::Legacy, 0).await);
+    let bed = Bed::new().await;
+    let server = serve(Era::Legacy, 0).await;
     bed.register_url("web", &server.url());
     // The pause is as long as the timeout of the call.
     assert_eq!(text(&bed.call("web", "broken away").await.unwrap()), "resumed");

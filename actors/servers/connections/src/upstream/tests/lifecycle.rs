@@ -193,7 +193,8 @@ async fn the_state_hides_arguments_and_search_path_from_users() {
             UpstreamState::Waiting { reason, .. } => reason,
             state => panic!("{server}: {state:?}"),
         };
-        let (full, text) = (reason(Audience::Administrators), reason(Audience::Others));
+        let full = reason(Audience::Administrators);
+        let text = reason(Audience::Others);
         assert!(full.contains(private), "{server}: {full}");
         assert!(text.contains(said) && !text.contains(private), "{server}: {text}");
     }

@@ -56,7 +56,8 @@ impl LongBed {
         let folder = tempfile::tempdir().unwrap();
         let store = Store::open(folder.path()).unwrap();
         join(std::slice::from_ref(&store));
-        let (system, policy) = (&bed.system, PolicyHandle::default());
+        let system = &bed.system;
+        let policy = PolicyHandle::default();
         let settings = AuditSettings::default();
         let (audit, _) =
             audit::actor(system, ActorPath::new("node/audit"), &store, alone(), settings).unwrap();
@@ -183,7 +184,8 @@ async fn equal_calls_join_until_the_result_is_delivered() {
 #[tokio::test]
 async fn only_a_caller_with_the_right_reads_a_result() {
     let long = LongBed::new().await;
-    let (id, upstreams) = (long.running("pid", true).await.id, &long.bed.upstreams);
+    let id = long.running("pid", true).await.id;
+    let upstreams = &long.bed.upstreams;
     let (call, outcome) = upstreams.long_call(id, &admin("ada"), soon()).await.unwrap();
     assert_eq!(call.state, LongCallState::Succeeded);
     assert!(outcome.unwrap().reply.is_ok());
@@ -199,8 +201,11 @@ async fn only_a_caller_with_the_right_reads_a_result() {
 
 #[tokio::test]
 async fn only_a_caller_with_the_right_sees_progress() {
-    let (long, ada, server) = (LongBed::new().await, admin("ada"), name("shell"));
-    let (upstreams, params) = (&long.bed.upstreams, raw(json!({ "name": "wait" })));
+    let long = LongBed::new().await;
+    let ada = admin("ada");
+    let server = name("shell");
+    let upstreams = &long.bed.upstreams;
+    let params = raw(json!({ "name": "wait" }));
     // A run without a request, which the new rule would end.
     let request = CallContext::new(
         &CallSource::Mcp,
@@ -256,7 +261,8 @@ async fn a_cancellation_reaches_the_server() {
 
 #[tokio::test]
 async fn a_decision_ends_the_wait_for_approval_without_a_caller() {
-    let (long, grace) = (LongBed::new().await, admin("grace"));
+    let long = LongBed::new().await;
+    let grace = admin("grace");
     long.set_rule(RuleEffect::Ask);
     for (tool, approved, state) in [
         ("pid", true, LongCallState::Succeeded),
@@ -283,9 +289,11 @@ async fn a_decision_ends_the_wait_for_approval_without_a_caller() {
 
 #[tokio::test]
 async fn a_cancellation_withdraws_the_request_for_approval() {
-    let (long, ada) = (LongBed::new().await, admin("ada"));
+    let long = LongBed::new().await;
+    let ada = admin("ada");
     long.set_rule(RuleEffect::Ask);
-    let (id, upstreams) = (long.running("pid", true).await.id, &long.bed.upstreams);
+    let id = long.running("pid", true).await.id;
+    let upstreams = &long.bed.upstreams;
     let (call, _) = upstreams
         .long_call(id, &ada, Deadline::within(Duration::ZERO))
         .await
@@ -312,7 +320,8 @@ async fn a_result_says_that_it_is_of_an_earlier_call() {
 
 #[tokio::test]
 async fn a_refusal_expires_when_its_caller_has_it() {
-    let (long, grace) = (LongBed::new().await, admin("grace"));
+    let long = LongBed::new().await;
+    let grace = admin("grace");
     long.set_rule(RuleEffect::Ask);
     let waiting = long.running("pid", true).await;
     let decision = CallApprovalDecision {

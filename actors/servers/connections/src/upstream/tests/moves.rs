@@ -17,7 +17,8 @@ fn call(
     server: &str,
     tool: &'static str,
 ) -> JoinHandle<Result<RawReply, UpstreamError>> {
-    let (bed, server) = (Arc::clone(&nodes.beds[node]), server.to_owned());
+    let bed = Arc::clone(&nodes.beds[node]);
+    let server = server.to_owned();
     tokio::spawn(async move { bed.call(&server, tool).await })
 }
 

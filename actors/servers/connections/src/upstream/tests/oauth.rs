@@ -69,9 +69,10 @@ struct Guarded {
 
 impl Guarded {
     fn is_right_resource(&self, resource: Option<&String>) -> bool {
-        match self.rejects_resource.load(Ordering::SeqCst) {
-            true => resource.is_none(),
-            false => resource.is_some_and(|resource| *resource == format!("{}/mcp", self.origin)),
+        if self.rejects_resource.load(Ordering::SeqCst) {
+            resource.is_none()
+        } else {
+            resource.is_some_and(|resource| *resource == format!("{}/mcp", self.origin))
         }
     }
 }
@@ -178,7 +179,9 @@ async fn authorize(State(guarded): State<Arc<Guarded>>, Query(query): Query<Fiel
     let code = format!("code{}", guarded.numbers.fetch_add(1, Ordering::SeqCst));
     let kept = (query["code_challenge"].clone(), query["client_id"].clone());
     guarded.codes.lock().insert(code.clone(), kept);
-    let (back, state, issuer) = (&query["redirect_uri"], &query["state"], &guarded.origin);
+    let back = &query["redirect_uri"];
+    let state = &query["state"];
+    let issuer = &guarded.origin;
     Redirect::to(&format!("{back}?code={code}&state={state}&iss={issuer}")).into_response()
 }
 
@@ -319,7 +322,8 @@ async fn log_in_with(bed: &Bed, login: ServerLogin) {
 
 #[tokio::test]
 async fn calls_are_accepted_after_a_login() {
-    let (bed, server) = (Bed::new().await, serve(3_600).await);
+    let bed = Bed::new().await;
+    let server = serve(3_600).await;
     register_at(&bed, &server);
     let error = bed.call("guarded", "x").await.unwrap_err();
     assert_eq!(error.code(), Code::UpstreamNeedsLogin, "{error}");
@@ -373,7 +377,8 @@ async fn admitted(bed: &Bed) -> RawReply {
 #[tokio::test]
 async fn a_token_is_renewed_before_it_expires() {
     // After three quarters of the lifetime, but at least ten seconds.
-    let (bed, server) = (Bed::new().await, serve(8).await);
+    let bed = Bed::new().await;
+    let server = serve(8).await;
     register_at(&bed, &server);
     log_in(&bed).await;
     bed.call("guarded", "x").await.unwrap();
@@ -396,7 +401,8 @@ async fn tokens_that_come_with_status_201_are_accepted() {
 
 #[tokio::test]
 async fn a_token_rejected_while_connecting_is_renewed() {
-    let (bed, server) = (Bed::new().await, serve(3_600).await);
+    let bed = Bed::new().await;
+    let server = serve(3_600).await;
     register_at(&bed, &server);
     log_in(&bed).await;
     // There is no connection yet, and the token is valid for an hour.
@@ -407,7 +413,8 @@ async fn a_token_rejected_while_connecting_is_renewed() {
 
 #[tokio::test]
 async fn credentials_are_not_sent_to_another_authorization_server() {
-    let (bed, server) = (Bed::new().await, serve(3_600).await);
+    let bed = Bed::new().await;
+    let server = serve(3_600).await;
     register_at(&bed, &server);
     log_in(&bed).await;
     bed.call("guarded", "x").await.unwrap();
@@ -437,7 +444,8 @@ async fn credentials_are_not_sent_to_another_authorization_server() {
 
 #[tokio::test]
 async fn a_client_logs_in_with_client_credentials() {
-    let (bed, server) = (Bed::new().await, serve(3_600).await);
+    let bed = Bed::new().await;
+    let server = serve(3_600).await;
     register_at(&bed, &server);
     let with_secret = |secret: &str| ServerLogin {
         grant: LoginGrant::ClientCredentials,
@@ -460,7 +468,8 @@ async fn a_client_logs_in_with_client_credentials() {
 
 #[tokio::test]
 async fn client_credentials_obtain_additional_scopes() {
-    let (bed, server) = (Bed::new().await, serve(3_600).await);
+    let bed = Bed::new().await;
+    let server = serve(3_600).await;
     register_at(&bed, &server);
     let robot = ServerLogin {
         grant: LoginGrant::ClientCredentials,
@@ -487,7 +496,8 @@ async fn client_credentials_obtain_additional_scopes() {
 
 #[tokio::test]
 async fn a_login_is_completed_once_and_only_by_its_own_authorization_server() {
-    let (bed, server) = (Bed::new().await, serve(3_600).await);
+    let bed = Bed::new().await;
+    let server = serve(3_600).await;
     register_at(&bed, &server);
     let complete = |state: String, code: String, issuer: String| {
         let upstreams = bed.upstreams.clone();
@@ -498,7 +508,9 @@ async fn a_login_is_completed_once_and_only_by_its_own_authorization_server() {
         .start_login(&name("guarded"), ServerLogin::default(), REDIRECT_URI)
         .await;
     let back = agree(&started.unwrap().url.unwrap()).await;
-    let (state, code, issuer) = (back["state"].clone(), back["code"].clone(), back["iss"].clone());
+    let state = back["state"].clone();
+    let code = back["code"].clone();
+    let issuer = back["iss"].clone();
     let forged = complete(
         state.clone(),
         code.clone(),
@@ -519,7 +531,8 @@ async fn a_login_is_completed_once_and_only_by_its_own_authorization_server() {
 
 #[tokio::test]
 async fn an_authorization_server_may_reject_resource() {
-    let (bed, server) = (Bed::new().await, serve(3_600).await);
+    let bed = Bed::new().await;
+    let server = serve(3_600).await;
     register_at(&bed, &server);
     server.guarded.rejects_resource.store(true, Ordering::SeqCst);
     let login = ServerLogin {
@@ -536,7 +549,8 @@ async fn an_authorization_server_may_reject_resource() {
 
 #[tokio::test]
 async fn the_type_of_application_follows_from_the_redirect_uri() {
-    let (bed, server) = (Bed::new().await, serve(3_600).await);
+    let bed = Bed::new().await;
+    let server = serve(3_600).await;
     register_at(&bed, &server);
     for (redirect_uri, application_type) in [
         (REDIRECT_URI, "native"),
@@ -556,7 +570,8 @@ async fn the_type_of_application_follows_from_the_redirect_uri() {
 
 #[tokio::test]
 async fn without_registration_the_error_names_the_client_id() {
-    let (bed, server) = (Bed::new().await, serve(3_600).await);
+    let bed = Bed::new().await;
+    let server = serve(3_600).await;
     register_at(&bed, &server);
     server.guarded.has_registration.store(false, Ordering::SeqCst);
     let refused = bed
@@ -573,7 +588,8 @@ async fn without_registration_the_error_names_the_client_id() {
 
 #[tokio::test]
 async fn a_401_without_a_challenge_asks_for_a_login_too() {
-    let (bed, server) = (Bed::new().await, serve(3_600).await);
+    let bed = Bed::new().await;
+    let server = serve(3_600).await;
     server.guarded.omits_challenge.store(true, Ordering::SeqCst);
     register_at(&bed, &server);
     let error = bed.call("guarded", "x").await.unwrap_err();

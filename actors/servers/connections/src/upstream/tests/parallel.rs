@@ -79,7 +79,8 @@ impl Client {
 async fn a_client_with_parallel_calls_gets_questions_and_log_messages() {
     let bed = Bed::new().await;
     bed.register_script("shell", LEGACY);
-    let (ann, bob) = (Client::new("ann"), Client::new("bob"));
+    let ann = Client::new("ann");
+    let bob = Client::new("bob");
     let parallel = async {
         bed.logged(r#""name":"hang""#).await;
         ann.call(&bed, "shell", "log").await;

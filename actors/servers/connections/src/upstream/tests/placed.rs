@@ -199,7 +199,8 @@ async fn a_moving_server_finishes_its_calls_and_continues_on_the_new_owner() {
         server
     };
     let first = text(&nodes.beds[0].call(&server, "pid").await.unwrap());
-    let (bed, called) = (Arc::clone(&nodes.beds[0]), server.clone());
+    let bed = Arc::clone(&nodes.beds[0]);
+    let called = server.clone();
     let in_flight = tokio::spawn(async move { bed.call(&called, "wait").await });
     nodes.beds[0].logged(r#""name":"wait""#).await;
     let pooled_server = nodes.beds[0].upstreams.pooled_server(&name(&server)).unwrap();
@@ -224,7 +225,8 @@ async fn a_moving_server_finishes_its_calls_and_continues_on_the_new_owner() {
     assert!(finished.is_ok(), "the call in flight was finished");
     assert_eq!(text(&nodes.beds[1].call(&server, "pid").await.unwrap()), second);
     let log = nodes.log();
-    let (end, start) = (log.rfind("end ").unwrap(), log.rfind("start ").unwrap());
+    let end = log.rfind("end ").unwrap();
+    let start = log.rfind("start ").unwrap();
     assert!(
         end < start,
         "the first process ended before the second began: {log}"
@@ -261,7 +263,8 @@ async fn when_the_owner_dies_calls_fail_lists_are_read_again_and_the_server_is_t
     testkit::eventually(testkit::PATIENCE, heard).await.unwrap();
     let known = nodes.beds[1].upstreams.get(&name(&server), soon()).await.unwrap();
     known.tools(soon()).await.unwrap();
-    let (bed, called) = (Arc::clone(&nodes.beds[1]), server.clone());
+    let bed = Arc::clone(&nodes.beds[1]);
+    let called = server.clone();
     let in_flight = tokio::spawn(async move { bed.call(&called, "hang").await });
     nodes.beds[0].logged(r#""name":"hang""#).await;
     nodes.net.kill(0);
@@ -274,7 +277,8 @@ async fn when_the_owner_dies_calls_fail_lists_are_read_again_and_the_server_is_t
     );
 
     let upstream = nodes.beds[1].upstreams.get(&name(&server), soon()).await;
-    let (bed, called) = (Arc::clone(&nodes.beds[1]), server.clone());
+    let bed = Arc::clone(&nodes.beds[1]);
+    let called = server.clone();
     let waiting = tokio::spawn(async move { bed.call(&called, "pid").await });
     tokio::time::sleep(Duration::from_millis(300)).await;
     assert!(!waiting.is_finished(), "it waits for a new owner");
@@ -450,7 +454,8 @@ async fn a_server_moves_despite_an_open_question_and_the_answer_still_arrives() 
 async fn a_client_on_another_node_gets_questions_and_log_messages_during_parallel_calls() {
     let nodes = Nodes::new(2, 2).await;
     let server = nodes.register_at(0, LEGACY);
-    let (bed, ann) = (&nodes.beds[1], Client::new("ann"));
+    let bed = &nodes.beds[1];
+    let ann = Client::new("ann");
     let parallel = async {
         nodes.beds[0].logged(r#""name":"hang""#).await;
         ann.call(bed, &server, "log").await;

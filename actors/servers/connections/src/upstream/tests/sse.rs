@@ -145,7 +145,8 @@ fn register(bed: &Bed, server: &Running) {
 
 #[tokio::test]
 async fn a_server_behind_a_path_prefix_is_reached() {
-    let (bed, mut server) = (Bed::new().await, serve().await);
+    let bed = Bed::new().await;
+    let mut server = serve().await;
     "/below?session={}".clone_into(&mut server.fake.endpoint.lock());
     server.url = server.url.replace("/sse", "/prefix/sse");
     register(&bed, &server);
@@ -154,7 +155,8 @@ async fn a_server_behind_a_path_prefix_is_reached() {
 
 #[tokio::test]
 async fn answers_on_the_stream_reach_their_callers() {
-    let (bed, server) = (Arc::new(Bed::new().await), serve().await);
+    let bed = Arc::new(Bed::new().await);
+    let server = serve().await;
     register(&bed, &server);
     let calls: Vec<_> = ["a", "b", "c"]
         .map(|tool| (tool, background(&bed, "old", tool)))
@@ -183,7 +185,8 @@ async fn answers_on_the_stream_reach_their_callers() {
 
 #[tokio::test]
 async fn a_lost_stream_and_a_forgotten_session_are_replaced() {
-    let (bed, server) = (Arc::new(Bed::new().await), serve().await);
+    let bed = Arc::new(Bed::new().await);
+    let server = serve().await;
     register(&bed, &server);
     bed.call("old", "a").await.unwrap();
     let waiting = background(&bed, "old", "hang");
@@ -205,7 +208,8 @@ async fn a_lost_stream_and_a_forgotten_session_are_replaced() {
 
 #[tokio::test]
 async fn the_server_is_notified_of_a_cancelled_call() {
-    let (bed, server) = (Arc::new(Bed::new().await), serve().await);
+    let bed = Arc::new(Bed::new().await);
+    let server = serve().await;
     register(&bed, &server);
     bed.call("old", "a").await.unwrap();
     let waiting = background(&bed, "old", "hang");
@@ -229,7 +233,8 @@ async fn the_server_is_notified_of_a_cancelled_call() {
 
 #[tokio::test]
 async fn the_older_transport_is_tried_if_a_server_rejects_posts() {
-    let (bed, server) = (Bed::new().await, serve().await);
+    let bed = Bed::new().await;
+    let server = serve().await;
     bed.register_url("found", &server.url);
     assert_eq!(text(&bed.call("found", "a").await.unwrap()), "a");
     assert_eq!(server.fake.sessions.load(Ordering::SeqCst), 1);
@@ -239,7 +244,9 @@ async fn the_older_transport_is_tried_if_a_server_rejects_posts() {
 
 #[tokio::test]
 async fn an_endpoint_of_another_origin_gets_no_requests() {
-    let (bed, server, other) = (Bed::new().await, serve().await, serve().await);
+    let bed = Bed::new().await;
+    let server = serve().await;
+    let other = serve().await;
     *server.fake.endpoint.lock() = other.url.replace("/sse", "/messages?session={}");
     register(&bed, &server);
     let error = bed.call("old", "a").await.unwrap_err();
@@ -250,7 +257,8 @@ async fn an_endpoint_of_another_origin_gets_no_requests() {
 
 #[tokio::test]
 async fn repeated_failures_to_reach_a_lost_server_are_reported_once() {
-    let (bed, server) = (Bed::new().await, serve().await);
+    let bed = Bed::new().await;
+    let server = serve().await;
     register(&bed, &server);
     bed.call("old", "a").await.unwrap();
     let mut events = bed.upstreams.subscribe();

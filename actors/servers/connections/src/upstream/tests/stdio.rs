@@ -334,7 +334,8 @@ async fn a_server_inherits_few_variables_and_its_secrets_are_not_logged() {
 #[tokio::test]
 async fn errors_name_their_cause() {
     let bed = Bed::new().await;
-    let (command, args) = ("no-such-command-here".to_owned(), Vec::new());
+    let command = "no-such-command-here".to_owned();
+    let args = Vec::new();
     bed.register(
         "absent",
         troupe_protocol::server::Transport::Stdio {

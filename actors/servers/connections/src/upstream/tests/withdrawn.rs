@@ -80,7 +80,8 @@ fn denial_of_large_refunds() -> AccessRule {
 async fn a_new_rule_ends_the_running_calls_that_it_denies_and_no_others() {
     let bed = Bed::new().await;
     bed.upstreams.register_builtin(name("shop"), Arc::new(Endless));
-    let (policy, recorded) = (PolicyHandle::default(), Arc::new(Recorded::default()));
+    let policy = PolicyHandle::default();
+    let recorded = Arc::new(Recorded::default());
     bed.upstreams.gate().follow(policy.clone());
     bed.upstreams
         .gate()
@@ -91,7 +92,8 @@ async fn a_new_rule_ends_the_running_calls_that_it_denies_and_no_others() {
         let options = CallOptions::on_behalf_of(Principal::anonymous(), soon());
         upstream.request(method::TOOLS_CALL, params, options)
     };
-    let (mut small, mut large) = (Box::pin(refund(1)), Box::pin(refund(1_000)));
+    let mut small = Box::pin(refund(1));
+    let mut large = Box::pin(refund(1_000));
     assert!(futures::poll!(&mut small).is_pending() && futures::poll!(&mut large).is_pending());
 
     let rule = denial_of_large_refunds();

@@ -48,7 +48,8 @@ impl UpstreamsHandle {
     }
 
     async fn announce_session_change(&self, session: &str, news: SessionNews) {
-        let (connection_pool, identity) = (&self.connection_pool, Identity::of_session(session));
+        let connection_pool = &self.connection_pool;
+        let identity = Identity::of_session(session);
         connection_pool.session_changed(&identity, news);
         let remotes = connection_pool.remotes.load_full();
         let may_have_some = remotes

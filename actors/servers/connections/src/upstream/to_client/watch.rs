@@ -335,7 +335,8 @@ async fn make(
     only: Option<&str>,
     deadline: Deadline,
 ) -> Result<Outcome, UpstreamError> {
-    let (name, key) = (&subscriptions.name, &subscriptions.connection_key);
+    let name = &subscriptions.name;
+    let key = &subscriptions.connection_key;
     let mut made = tokio::time::timeout_at(deadline.instant(), subscriptions.made.lock())
         .await
         .map_err(|_| UpstreamError::Overloaded {

@@ -31,7 +31,7 @@ fn at_begin(begin: &[u8]) -> Option<u64> {
     // A number that is cut off would be read as another number.
     let (id, rest) = digits.split_at(digits.find(|c: char| !c.is_ascii_digit())?);
     let is_over = rest.trim_start().starts_with([',', '}']);
-    id.parse().ok().filter(|_| is_over)
+    if is_over { id.parse().ok() } else { None }
 }
 
 /// The id, if it is the last member: after a member of a nested object there would be another brace.
@@ -44,7 +44,11 @@ fn at_end(end: &[u8]) -> Option<u64> {
         .strip_suffix(':')?
         .trim_end()
         .ends_with("\"id\"");
-    members[before.len()..].parse().ok().filter(|_| is_id)
+    if is_id {
+        members[before.len()..].parse().ok()
+    } else {
+        None
+    }
 }
 
 #[cfg(test)]

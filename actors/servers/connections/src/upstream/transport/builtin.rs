@@ -45,7 +45,9 @@ impl Builtin {
             .calls
             .begin(call)
             .map_err(|failure| failure.into_error(server, method))?;
-        let (server, method_name, began) = (server.clone(), method.to_owned(), open.began);
+        let server = server.clone();
+        let method_name = method.to_owned();
+        let began = open.began;
         let deadline = options.timeout.map_or(options.deadline, |timeout| {
             options.deadline.earlier(Deadline::within(timeout))
         });

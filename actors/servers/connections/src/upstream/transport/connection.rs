@@ -356,13 +356,15 @@ impl Connection {
     ) -> Option<BTreeSet<String>> {
         let id = calls::next_call_id();
         let acknowledged = self.connection_context.acknowledgement(id);
-        let line = watch::listen_params(uris)
-            .filter(|_| !uris.is_empty())
-            .map(|params| {
+        let line = if !uris.is_empty() {
+            watch::listen_params(uris).map(|params| {
                 let client = ClientCapabilities::default();
                 self.dialect
                     .request(id, method::SUBSCRIPTIONS_LISTEN, Some(&params), &client, false)
-            });
+            })
+        } else {
+            None
+        };
         let is_asked = line.is_some();
         let former = match &self.link {
             Link::Stdio(link) => {

@@ -225,10 +225,8 @@ impl ConnectionContext {
         // An incomplete response is reported as the end of the connection.
         let is_whole = text.starts_with(b"{") && text.ends_with(b"}");
         let is_message = |end: &[u8]| end.windows(9).any(|part| part == b"\"jsonrpc\"");
-        let (begin, end) = (
-            &text[..text.len().min(END_BYTES)],
-            &text[text.len().saturating_sub(END_BYTES)..],
-        );
+        let begin = &text[..text.len().min(END_BYTES)];
+        let end = &text[text.len().saturating_sub(END_BYTES)..];
         if !is_whole || !(is_message(begin) || is_message(end)) {
             return;
         }
@@ -308,7 +306,8 @@ impl ConnectionContext {
 
     /// Ends a dormant connection, so that its actor starts the process.
     pub fn wake(&self) {
-        let (connection, reason) = (self.connection, "the process is starting".to_owned());
+        let connection = self.connection;
+        let reason = "the process is starting".to_owned();
         if self.reason.set(reason.clone()).is_ok() {
             self.gone.cancel();
             self.notice(Notice::Gone { connection, reason });

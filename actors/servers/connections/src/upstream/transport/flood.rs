@@ -49,9 +49,10 @@ impl Flood {
     pub fn count(&self) -> Passage {
         let second = self.made.elapsed().as_secs();
         let before = self.counted.load(Ordering::Relaxed);
-        let count = match before >> COUNT_BITS == second {
-            true => (before & COUNT_MASK) + 1,
-            false => 1,
+        let count = if before >> COUNT_BITS == second {
+            (before & COUNT_MASK) + 1
+        } else {
+            1
         };
         let kept = count.min(NOTIFICATIONS_PER_SECOND_MAX + 1);
         self.counted.store(second << COUNT_BITS | kept, Ordering::Relaxed);

@@ -346,9 +346,10 @@ impl Pump {
             // The last lines of the server usually explain an early end.
             let _ = tokio::time::timeout(LAST_WORDS_WAIT, &mut errors).await;
         }
-        let wait = match self.stop.is_cancelled() {
-            true => LAST_WORDS_WAIT,
-            false => EXIT_STATUS_WAIT,
+        let wait = if self.stop.is_cancelled() {
+            LAST_WORDS_WAIT
+        } else {
+            EXIT_STATUS_WAIT
         };
         let status = tokio::time::timeout(wait, tree.ended()).await.ok();
         let mut reason = status.unwrap_or(reason);
@@ -389,7 +390,8 @@ impl Pump {
 
     /// A message was too long. Its caller gets an error, if the caller is known.
     fn passed_over(&self, id: Option<u64>) {
-        let (connection_context, bytes_max) = (&self.connection_context, self.message_bytes_max);
+        let connection_context = &self.connection_context;
+        let bytes_max = self.message_bytes_max;
         connection_context.log.note(&format!(
             "dropped a message of more than {bytes_max} bytes (upstream.message_bytes_max)"
         ));
@@ -455,7 +457,8 @@ impl Pump {
 
     /// The sender for the answer to a request of the server.
     fn answer_to(&self) -> AnswerTo {
-        let (queue, queued_bytes) = (self.queue.clone(), Arc::clone(&self.queued_bytes));
+        let queue = self.queue.clone();
+        let queued_bytes = Arc::clone(&self.queued_bytes);
         Box::new(move |line| {
             if let Some(queue) = queue.upgrade() {
                 // A server that sends requests but does not read its input gets no answer.

@@ -81,7 +81,10 @@ fn source(line: &str) -> Option<(&str, &Path)> {
 
 /// A setting that takes effect. npm hides the values of credentials.
 fn setting(line: &str) -> Option<(&str, Value)> {
-    let (key, value) = line.split_once(" = ").filter(|_| !line.starts_with(';'))?;
+    let (key, value) = line.split_once(" = ")?;
+    if line.starts_with(';') {
+        return None;
+    }
     Some((key, serde_json::from_str(value).ok()?))
 }
 

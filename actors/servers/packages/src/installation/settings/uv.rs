@@ -18,7 +18,8 @@ const PYTHONS: [&str; 3] = ["python", "pypy", "graalpy"];
 const LOCATION: &str = r#"scheme: "(?<scheme>\w+)",.*?host: (None|Some\(\w+\("?(?<host>[^",]+)"?,\),\)),port: (None|Some\((?<port>\d+),\)),path: "(?<path>[^"]*)"|(Local|RequirementsTxt)\("(?<file>/[^"]*)""#;
 
 pub async fn of(installation: &Installation<'_>) -> io::Result<Settings> {
-    let (line, runner) = (installation.line, installation.runner);
+    let line = installation.line;
+    let runner = installation.runner;
     let mut settings = installation.settings_of_variables(true).await;
     settings.options.clone_from(&runner.options);
     let own = installation.own(|name| is_for_installation(name) || name == "XDG_CONFIG_HOME");

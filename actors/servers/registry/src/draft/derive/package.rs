@@ -302,9 +302,9 @@ impl<'a> Target<'a> {
                 _ => next.unwrap_or_else(|| joined.to_owned()),
             };
             if let Some(rest) = value.strip_prefix(package.identifier.as_str())
-                && let Some(end) = rest
-                    .find(']')
-                    .filter(|_| flag == "--from" && rest.starts_with('['))
+                && let Some(end) = rest.find(']')
+                && flag == "--from"
+                && rest.starts_with('[')
             {
                 rest[..=end].clone_into(&mut target.extras);
             } else if !names(&value) {

@@ -107,7 +107,7 @@ impl ServerEntry<'_> {
             missing: values.missing,
             shares_values: true,
             enabled,
-            tool_rules: tool_rules.filter(|_| !is_disabled),
+            tool_rules: if !is_disabled { tool_rules } else { None },
             labels: Vec::new(),
             originals: Map::new(),
             notes,

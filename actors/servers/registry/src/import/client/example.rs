@@ -19,7 +19,7 @@ static EXAMPLE: LazyLock<Option<Regex>> = LazyLock::new(|| {
 /// The places of example values in a text.
 pub(super) fn examples(text: &str) -> Vec<Range<usize>> {
     let is_markup = text.contains("</");
-    let found = EXAMPLE.as_ref().filter(|_| !is_markup);
+    let found = if !is_markup { EXAMPLE.as_ref() } else { None };
     let found = found.into_iter().flat_map(|example| example.find_iter(text));
     // The middle of a name, such as `know-your-data`, is no example.
     let found = found.map(|example| example.range());

@@ -76,7 +76,8 @@ pub(super) fn pieces(text: &str) -> Vec<Piece<'_>> {
         })];
     }
     let mut pieces = Vec::new();
-    let (mut start, mut at) = (0, 0);
+    let mut start = 0;
+    let mut at = 0;
     while let Some(next) = text[at..].find(['$', '{']).map(|next| at + next) {
         let rest = &text[next..];
         let found = if rest.starts_with("$$") {
@@ -104,7 +105,8 @@ pub(super) fn pieces(text: &str) -> Vec<Piece<'_>> {
             pieces.push(Piece::Text(&text[start..next]));
         }
         pieces.push(piece);
-        (start, at) = (next + length, next + length);
+        start = next + length;
+        at = next + length;
     }
     if start < text.len() {
         pieces.push(Piece::Text(&text[start..]));
@@ -127,7 +129,8 @@ fn braced(text: &str, inner_at: usize) -> Option<(Piece<'_>, usize)> {
         };
         (depth == 0).then_some(inner_at + at)
     })?;
-    let (inner, whole) = (text[inner_at..close].trim(), &text[..=close]);
+    let inner = text[inner_at..close].trim();
+    let whole = &text[..=close];
     if inner.starts_with("secret:") {
         return Some((Piece::Secret(whole), whole.len()));
     }

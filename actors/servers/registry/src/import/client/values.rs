@@ -72,9 +72,9 @@ impl<'a> Values<'a> {
             template.push_str(&escaped(&text[end..example.start]));
             end = example.end;
             let example = &text[example];
-            let (name, label) = match variable.filter(|_| example == text) {
-                Some(variable) => (variable, format!("the variable {variable}")),
-                None => (
+            let (name, label) = match variable {
+                Some(variable) if example == text => (variable, format!("the variable {variable}")),
+                _ => (
                     example.trim_matches(['<', '>']),
                     format!("the value for {example}"),
                 ),
@@ -87,7 +87,8 @@ impl<'a> Values<'a> {
 
     /// A text for a program that fills in variables itself, such as a shell. Says which variables the program needs.
     pub fn template_for_shell(&mut self, text: &str) -> (String, Vec<String>) {
-        let (mut template, mut needed) = (String::new(), Vec::new());
+        let mut template = String::new();
+        let mut needed = Vec::new();
         // In a script, `<in >out` is no example.
         let is_header = text
             .split_once(':')

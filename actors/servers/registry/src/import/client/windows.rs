@@ -38,7 +38,7 @@ fn portable_name(program: &str) -> Option<&'static str> {
     let file = file_name(program);
     let stem = file.strip_suffix(".cmd").or_else(|| file.strip_suffix(".exe"))?;
     let known = PORTABLE_PROGRAMS.into_iter().find(|known| *known == stem);
-    known.filter(|_| !program.starts_with('/'))
+    if !program.starts_with('/') { known } else { None }
 }
 
 /// The last part of a Windows path, in lower case.

@@ -20,7 +20,8 @@ fn with_added_value(entry: &Value) -> Imports {
         panic!("{transport:?}");
     };
     values.insert("ADDED".to_owned(), "yes".parse().unwrap());
-    let (name, now) = (ServerName::new("x").unwrap(), Timestamp::from_unix_ms(0));
+    let name = ServerName::new("x").unwrap();
+    let now = Timestamp::from_unix_ms(0);
     let change = imports
         .state
         .update(&name, &ServerPatch::default(), Some(transport), now);

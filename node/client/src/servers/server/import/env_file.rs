@@ -14,9 +14,12 @@ use crate::output::Output;
 pub(super) fn included(content: String, file: &Path, output: Output) -> String {
     let parsed = parse_to_ast(&content, &CollectOptions::default(), &ParseOptions::default());
     let root = parsed.ok().and_then(|parsed| parsed.value).map(Value::from);
-    let Some(mut root) = root.filter(|_| content.contains("\"envFile\"")) else {
+    let Some(mut root) = root else {
         return content;
     };
+    if !content.contains("\"envFile\"") {
+        return content;
+    }
     include(
         &mut root,
         &local_files::project_of(file).unwrap_or_default(),

@@ -44,14 +44,17 @@ async fn preview_access(
 ) -> ApiResult<Json<AccessImpact>> {
     let before = state.access.policy().load_full();
     let mut records = before.records();
-    let (mut warnings, mut existing_rule, mut named) = (Vec::new(), None, Vec::new());
+    let mut warnings = Vec::new();
+    let mut existing_rule = None;
+    let mut named = Vec::new();
     match change {
         AccessChange::Add(new) => {
             state.check_manages(&caller.principal, &new)?;
             check_after(&state, &new)?;
             let opens = virtual_names(&state, &new);
             let rule = state.access.add_rule(new, opens, true, &caller.principal).await?;
-            (warnings, named) = (warnings_of(&state, &rule), rule.definition.servers.clone());
+            warnings = warnings_of(&state, &rule);
+            named = rule.definition.servers.clone();
             existing_rule = before.rule(rule.id).map(|known| known.id);
             records.rules.retain(|known| known.id != rule.id);
             records.rules.push(rule);
@@ -115,7 +118,8 @@ async fn show_access_matrix(
 /// The callers and servers that exist, and the servers that a rule names before they are added. Owners get their servers only,
 /// and what virtual servers offer of them.
 fn known(state: &ApiState, reader: &Principal, policy: &Policy, mut named: Vec<String>) -> Known {
-    let (registry, virtual_servers) = (state.registry.view(), state.virtual_servers.view());
+    let registry = state.registry.view();
+    let virtual_servers = state.virtual_servers.view();
     named.retain(|name| !name.contains('*') && !virtual_servers.keys().any(|known| known.as_str() == name));
     let enabled = registry.enabled().map(|entry| entry.name.to_string());
     let virtual_servers = virtual_servers.values();
@@ -175,7 +179,8 @@ pub fn check_after(state: &ApiState, rule: &NewAccessRule) -> ApiResult<()> {
 
 /// Probable mistakes in a new rule.
 fn warnings_of(state: &ApiState, rule: &AccessRule) -> Vec<String> {
-    let (rule, mut warnings) = (&rule.definition, Vec::new());
+    let rule = &rule.definition;
+    let mut warnings = Vec::new();
     if rule.condition.as_deref().is_some_and(compares_paths_as_text) {
         let warning = "`startsWith` compares text, so \"/shared/../private\" starts with \"/shared/\"; to compare paths, use \
                        arguments.path.isWithin(\"/shared\")";
@@ -186,7 +191,11 @@ fn warnings_of(state: &ApiState, rule: &AccessRule) -> Vec<String> {
             "no active user or valid key can approve for {approvers}; administrators decide until one can"
         ));
     }
-    let allowed = rule.servers.iter().filter(|_| rule.effect == RuleEffect::Allow);
+    let allowed = if rule.effect == RuleEffect::Allow {
+        rule.servers.iter()
+    } else {
+        [].iter()
+    };
     for server in allowed.filter_map(|name| state.virtual_servers.get(name)) {
         let name = &server.name;
         if state.registry.load().entry(name.as_str()).is_some() {

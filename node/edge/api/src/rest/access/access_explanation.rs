@@ -47,7 +47,7 @@ async fn explain(
     let name = question.server.as_str();
     let is_server = name == BUILTIN_SERVER || state.registry.load().entry(name).is_some();
     let virtual_server = state.virtual_servers.get(name.trim_start_matches("virtual/"));
-    if let Some(server) = virtual_server.filter(|_| !is_server) {
+    if !is_server && let Some(server) = virtual_server {
         return Ok(Json(
             through_virtual(&state, &principal, &server, question).await?,
         ));
@@ -63,7 +63,8 @@ async fn through_virtual(
     server: &VirtualServer,
     mut question: AccessQuestion,
 ) -> ApiResult<AccessExplanation> {
-    let (name, items) = (&server.name, &server.definition.items);
+    let name = &server.name;
+    let items = &server.definition.items;
     let shares_name = state.registry.load().entry(name.as_str()).is_some();
     let through = |item: &VirtualItem| principal.through(Via::new(name, shares_name, [item]));
     let is_usable = |item: &&VirtualItem| {
@@ -116,10 +117,12 @@ async fn explained(
     let policy = state.access.policy().load();
     let caller = policy.caller(principal);
     let decision = policy.decide(&caller, server.as_str(), &action);
-    let (mut rule, mut reason) = (decision.rule, decision.reason.to_string());
-    let conditional = match decision.allowed {
-        true => policy.rule_on_arguments(&caller, server.as_str(), &action),
-        false => None,
+    let mut rule = decision.rule;
+    let mut reason = decision.reason.to_string();
+    let conditional = if decision.allowed {
+        policy.rule_on_arguments(&caller, server.as_str(), &action)
+    } else {
+        None
     };
     if let Some((effect, id)) = conditional {
         rule = Some(id);
@@ -174,7 +177,11 @@ async fn explained(
                 .map(after_read),
         );
     }
-    let refusal = refusal_at_entry(state, &caller, server).filter(|_| decision.allowed);
+    let refusal = if decision.allowed {
+        refusal_at_entry(state, &caller, server)
+    } else {
+        None
+    };
     if let Some(refusal) = &refusal {
         reason = format!("{reason}. But {refusal}");
     }
@@ -228,9 +235,12 @@ fn differing(
     server: &ServerName,
     action: &Action<'_>,
 ) -> Vec<CredentialDecision> {
-    let Some(user) = person.user().filter(|_| person.key().is_none()) else {
+    let Some(user) = person.user() else {
         return Vec::new();
     };
+    if person.key().is_some() {
+        return Vec::new();
+    }
     let mut credentials = state.access.last_tokens_of(user);
     for key in state.access.list() {
         if key.user.as_ref() == Some(&user.name) {
@@ -259,9 +269,10 @@ fn differing(
 
 /// The reason for a decision on the resources and prompts of a server, and the rules for its tools.
 fn about_the_server(reason: &str, is_unrestricted: bool, rules_for_tools: &str) -> String {
-    let reason = match is_unrestricted {
-        true => "no access rule restricts the server's resources and prompts".to_owned(),
-        false => format!("for the server's resources and prompts, {reason}"),
+    let reason = if is_unrestricted {
+        "no access rule restricts the server's resources and prompts".to_owned()
+    } else {
+        format!("for the server's resources and prompts, {reason}")
     };
     format!("{reason}. Rules for its tools: {rules_for_tools}")
 }

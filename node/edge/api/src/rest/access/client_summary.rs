@@ -116,14 +116,16 @@ fn client_named(asked: &str, holders: &Holders, users: &[User]) -> Option<RuleCa
 }
 
 fn summary_of(state: &ApiState, asked: &str) -> Option<ClientSummary> {
-    let (holders, users) = (holders(state), state.access.users());
+    let holders = holders(state);
+    let users = state.access.users();
     let client = client_named(asked, &holders, &users)?;
     let (RuleCaller::User(name) | RuleCaller::Key(name)) = &client else {
         return None;
     };
     let is_user = matches!(client, RuleCaller::User(_));
     let user = users.iter().find(|user| is_user && user.name == *name);
-    let (mut keys, mut revoked_keys) = (state.access.list(), state.access.revoked_keys());
+    let mut keys = state.access.list();
+    let mut revoked_keys = state.access.revoked_keys();
     keys.retain(|key| holder_of(&key.name, key.user.as_deref()) == client);
     revoked_keys.retain(|key| holder_of(&key.name, key.user.as_deref()) == client);
     // An earlier user may have had the name.
@@ -145,9 +147,10 @@ fn summary_of(state: &ApiState, asked: &str) -> Option<ClientSummary> {
             }
             (None, None) => "A revoked API key without a user.".to_owned(),
         },
-        calls_filter: match is_user || !namesakes.is_empty() {
-            true => client.to_string(),
-            false => name.clone(),
+        calls_filter: if is_user || !namesakes.is_empty() {
+            client.to_string()
+        } else {
+            name.clone()
         },
         counted_as: names_of(&holders, &client),
         caller: match key {
@@ -175,6 +178,8 @@ fn user_in_words(state: &ApiState, user: &User) -> String {
     } else {
         "An active"
     };
-    let (kind, role, groups) = (user.kind, user.role, groups.join(", "));
+    let kind = user.kind;
+    let role = user.role;
+    let groups = groups.join(", ");
     format!("{active} {kind} with the role {role}. Groups: {groups}.")
 }

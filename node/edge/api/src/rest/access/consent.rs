@@ -69,9 +69,10 @@ async fn answer_consent(
 ) -> ApiResult<Json<ConsentAnswer>> {
     check_own_page(&state, &caller, &headers)?;
     let authorization = Authorization::read(&state, &headers, &request.query).await?;
-    let terms = match request.is_approved {
-        true => authorization.terms(&state),
-        false => Err(Kind::AccessDenied.because("the user declined the request")),
+    let terms = if request.is_approved {
+        authorization.terms(&state)
+    } else {
+        Err(Kind::AccessDenied.because("the user declined the request"))
     };
     let redirect_url = match terms {
         Ok((grant, terms)) => {

@@ -39,7 +39,7 @@ async fn rotate_key(
     let known = known.find(|known| known.id == key);
     let is_admin = caller.principal.may(Role::Admin);
     let is_theirs = known.is_some() || is_admin;
-    let own = known.as_ref().filter(|_| !is_admin);
+    let own = if !is_admin { known.as_ref() } else { None };
     let refused = own.and_then(|known| why_refused(&state, &caller.principal, known));
     let subject = known.map_or(id, |known| {
         state.naming_user(&caller, &known.name, known.user.as_deref())

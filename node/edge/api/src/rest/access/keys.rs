@@ -35,9 +35,10 @@ async fn list_keys(
     caller: Caller,
     ApiQuery(query): ApiQuery<PageQuery>,
 ) -> Json<Page<KeyInfo>> {
-    let mut keys = match state.delegation(&caller.principal).audits {
-        true => state.access.list(),
-        false => state.access.keys_for(&caller.principal),
+    let mut keys = if state.delegation(&caller.principal).audits {
+        state.access.list()
+    } else {
+        state.access.keys_for(&caller.principal)
     };
     if let Some(search) = &query.search {
         keys.retain(|key| key.name.contains(search.as_str()));
@@ -145,9 +146,10 @@ async fn revoke_key(
         .find(|(id, _)| *id == key);
     let is_theirs = known.is_some() || caller.principal.may(Role::Admin);
     let audited = state.auditing(&caller, "key.revoke", &known.map_or(id, |(_, name)| name));
-    let revoked = match is_theirs {
-        true => state.access.revoke(key).await,
-        false => Err(AccessError::NotFound { id: key }),
+    let revoked = if is_theirs {
+        state.access.revoke(key).await
+    } else {
+        Err(AccessError::NotFound { id: key })
     };
     audited.ended(&revoked);
     let cautions = connected_with(&state, &revoked?, keys_before);

@@ -83,9 +83,10 @@ async fn limits_of(
         let policy = state.access.policy().load_full();
         let caller = policy.caller(principal);
         let user = caller.user().map(|user| &user.name);
-        let mut keys = match state.reads_records(reader) {
-            true => state.access.list(),
-            false => state.access.keys_for(reader),
+        let mut keys = if state.reads_records(reader) {
+            state.access.list()
+        } else {
+            state.access.keys_for(reader)
         };
         keys.retain(|key| principal.key_id == Some(key.id) || (user.is_some() && key.user.as_ref() == user));
         let keys: Vec<String> = keys.into_iter().map(|key| key.name).collect();

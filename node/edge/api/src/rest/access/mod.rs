@@ -202,9 +202,10 @@ async fn link_account(
 ) -> ApiResult<Json<User>> {
     let audited = state.auditing(&caller, "user.link", &format!("{name} ({account})"));
     let limits = limits_with(&state, Target::Account, &account);
-    let linked = match limits.is_empty() {
-        true => state.access.link_account(&name, &account).await,
-        false => Err(state.access.in_use(&RuleCaller::User(account), limits)),
+    let linked = if limits.is_empty() {
+        state.access.link_account(&name, &account).await
+    } else {
+        Err(state.access.in_use(&RuleCaller::User(account), limits))
     };
     audited.ended(&linked);
     Ok(Json(linked?))
@@ -279,9 +280,10 @@ async fn remove_group(
 ) -> ApiResult<StatusCode> {
     let audited = state.auditing(&caller, "group.remove", &name);
     let limits = limits_with(&state, Target::Group, &name);
-    let removed = match limits.is_empty() {
-        true => state.access.remove_group(&name).await,
-        false => Err(state.access.in_use(&RuleCaller::Group(name), limits)),
+    let removed = if limits.is_empty() {
+        state.access.remove_group(&name).await
+    } else {
+        Err(state.access.in_use(&RuleCaller::Group(name), limits))
     };
     audited.ended(&removed);
     removed?;

@@ -22,7 +22,8 @@ pub(super) fn work_of(kind: &str) -> Option<ActorWork> {
 /// Adds the work and the server to reports. It needs only kind and path, so it also suits the reports of an older node.
 pub(super) async fn describe(state: &ApiState, actors: &mut [ActorReport]) {
     let failing = state.history.failing_servers().await;
-    let (registry, health) = (state.registry.view(), state.health.view());
+    let registry = state.registry.view();
+    let health = state.health.view();
     for actor in actors {
         actor.work = match actor.path.as_str() {
             "node/upstreams" => Some(ActorWork::Server),
@@ -31,10 +32,10 @@ pub(super) async fn describe(state: &ApiState, actors: &mut [ActorReport]) {
         };
         // A dedicated connection is named `SERVER@…`.
         let name = actor.path.name().split('@').next();
-        let Some(entry) = name
-            .filter(|_| actor.kind == "upstream")
-            .and_then(|name| registry.entry(name))
-        else {
+        if actor.kind != "upstream" {
+            continue;
+        }
+        let Some(entry) = name.and_then(|name| registry.entry(name)) else {
             continue;
         };
         actor.server = Some(entry.name.to_string());
@@ -62,7 +63,7 @@ pub(super) fn sort(actors: &mut [ActorReport]) {
             actor.server_trouble.map(|_| is_shared),
             has_problem,
             actor.status != ActorStatus::Stopped,
-            actor.work.filter(|_| !actor.supervisor),
+            if !actor.supervisor { actor.work } else { None },
             actor.per_second.round() as u64,
             actor.handled + actor.calls,
         );

@@ -228,7 +228,8 @@ async fn show_trace(
 }
 
 fn with_spans(trace: Trace, change: impl Fn(Span) -> Span) -> Trace {
-    let (id, dropped) = (trace.correlation_id, trace.spans_dropped);
+    let id = trace.correlation_id;
+    let dropped = trace.spans_dropped;
     Trace::from_spans(id, trace.into_spans().into_iter().map(change).collect(), dropped)
 }
 

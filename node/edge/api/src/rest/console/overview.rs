@@ -34,7 +34,8 @@ pub(super) async fn show_overview(
     scope: Scope,
 ) -> Json<Overview> {
     let others = scope.ask_others::<Overview>(&state, &caller, as_it_is).await;
-    let (mut overview, mut figures) = (Overview::default(), vec![(state.node_id, figures(&state))]);
+    let mut overview = Overview::default();
+    let mut figures = vec![(state.node_id, figures(&state))];
     let own = status::own_warnings(&state, &state.system.directory().reports());
     let mut of_nodes: Vec<Attention> = own.into_iter().take(WARNINGS_MAX).map(Attention::from).collect();
     of_nodes
@@ -49,7 +50,8 @@ pub(super) async fn show_overview(
         );
         of_nodes.extend(other.warnings);
     }
-    let (membership, lost) = (state.cluster.membership(), state.cluster.lost_members());
+    let membership = state.cluster.membership();
+    let lost = state.cluster.lost_members();
     let leader = state.cluster.log().and_then(|log| log.status().leader);
     overview.nodes.extend(membership.members.values().map(|member| {
         NodeOverview {
@@ -110,9 +112,10 @@ fn figures(state: &ApiState) -> NodeFigures {
 fn without_repetitions(all: &[Attention], nodes: usize) -> Vec<Attention> {
     let merged = all.iter().filter_map(|found| {
         let mut same = all.iter().filter(|other| other.warning == found.warning);
-        match nodes > 1 && !found.warning.subject.contains('/') && same.clone().count() == nodes {
-            true => (same.next()?.node == found.node).then(|| found.warning.clone().into()),
-            false => Some(found.clone()),
+        if nodes > 1 && !found.warning.subject.contains('/') && same.clone().count() == nodes {
+            (same.next()?.node == found.node).then(|| found.warning.clone().into())
+        } else {
+            Some(found.clone())
         }
     });
     merged.collect()

@@ -53,7 +53,8 @@ async fn download_own_data(State(state): State<ApiState>, caller: Caller) -> Api
     let (owners, parts) = listed?;
     let owners = Arc::new(owners);
     let body = stream::iter(parts).then(move |part| {
-        let (state, owners) = (state.clone(), owners.clone());
+        let state = state.clone();
+        let owners = owners.clone();
         async move {
             let packed = pack(&state, &owners, part).await;
             packed.inspect_err(|error| tracing::warn!(%error, "the download of a user's data is incomplete"))

@@ -50,7 +50,8 @@ async fn list_calls(
 ) -> ApiResult<Json<Page<CallInFlight>>> {
     let here = located(state.upstreams.calls(), state.node_id);
     let others = scope.ask_others(&state, &caller, as_it_is).await;
-    let (mut page, viewer) = (everywhere::calls(here, others), state.viewer(&caller.principal));
+    let mut page = everywhere::calls(here, others);
+    let viewer = state.viewer(&caller.principal);
     if matches!(scope, Scope::Everywhere { .. }) {
         add_long_calls(&mut page.items, state.upstreams.long_calls(None).await?);
         page.total = page.items.len() as u64;
@@ -163,7 +164,8 @@ async fn show_own_call(
     caller: Caller,
     ApiPath(id): ApiPath<String>,
 ) -> ApiResult<Json<LongCallDetail>> {
-    let (id, principal) = (long_call_id(&id)?, &caller.principal);
+    let id = long_call_id(&id)?;
+    let principal = &caller.principal;
     let for_caller = |error| ApiError::from(state.upstreams.error_for(Audience::of(principal), error));
     let found = state
         .upstreams
@@ -191,7 +193,8 @@ async fn cancel_own_call(
     caller: Caller,
     ApiPath(id): ApiPath<String>,
 ) -> ApiResult<Json<LongCall>> {
-    let (id, principal) = (long_call_id(&id)?, &*caller.principal);
+    let id = long_call_id(&id)?;
+    let principal = &*caller.principal;
     let mut call = state.upstreams.cancel_long_call(id, Some(principal)).await?;
     state.upstreams.deliver_long_call(id);
     call.is_delivered = true;

@@ -61,7 +61,9 @@ async fn list_catalogs(State(state): State<ApiState>, caller: Caller) -> Json<Ve
     let mut catalogs = state.catalogs.list();
     if Audience::of(&caller.principal) == Audience::Others {
         for catalog in &mut catalogs {
-            (catalog.url, catalog.error, catalog.skipped_reason) = (None, None, None);
+            catalog.url = None;
+            catalog.error = None;
+            catalog.skipped_reason = None;
         }
     }
     Json(catalogs)

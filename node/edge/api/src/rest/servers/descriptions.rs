@@ -82,9 +82,10 @@ pub async fn prepare_change(state: &ApiState, name: &ServerName, patch: &mut Ser
 }
 
 fn template_of(value: &ClearText) -> Option<SecretTemplate> {
-    match value.is_template() {
-        true => SecretTemplate::new(value.expose()).ok(),
-        false => Some(SecretTemplate::literal(value.expose())),
+    if value.is_template() {
+        SecretTemplate::new(value.expose()).ok()
+    } else {
+        Some(SecretTemplate::literal(value.expose()))
     }
 }
 
@@ -119,7 +120,8 @@ async fn fetching(
 }
 
 async fn stored(state: &ApiState, name: &ServerName, digest: String) -> Result<String, DocumentError> {
-    let (documents, name) = (Documents::new(&state.store), name.clone());
+    let documents = Documents::new(&state.store);
+    let name = name.clone();
     let reading = blocking(move || documents.get(&name, &digest));
     reading.await.unwrap_or(Err(DocumentError::Internal))
 }

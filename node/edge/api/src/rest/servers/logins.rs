@@ -85,9 +85,12 @@ fn with_node(url: &str, node: NodeId) -> String {
     let Some((address, query)) = url.split_once('?') else {
         return url.to_owned();
     };
-    let pairs = query.split('&').map(|pair| match pair.starts_with("state=") {
-        true => format!("{pair}.{node}"),
-        false => pair.to_owned(),
+    let pairs = query.split('&').map(|pair| {
+        if pair.starts_with("state=") {
+            format!("{pair}.{node}")
+        } else {
+            pair.to_owned()
+        }
     });
     format!("{address}?{}", pairs.collect::<Vec<_>>().join("&"))
 }
@@ -193,10 +196,15 @@ async fn complete_login(
     let is_forwarded = from_node.is_some();
     let shared = node_in(&callback.state);
     // Only logins with personal accounts are tied to a browser, whose cookie names the node.
-    let started_by = started_by(&headers).filter(|_| !is_forwarded && shared.is_none());
-    let browser = match is_forwarded {
-        true => browser_in(&uri),
-        false => started_by.map(|(_, secret)| secret.to_owned()),
+    let started_by = if !is_forwarded && shared.is_none() {
+        started_by(&headers)
+    } else {
+        None
+    };
+    let browser = if is_forwarded {
+        browser_in(&uri)
+    } else {
+        started_by.map(|(_, secret)| secret.to_owned())
     };
     let path = state.address.path_for(&headers);
     let failed = |error: ApiError, reason: &str| {
@@ -258,14 +266,13 @@ async fn complete_login(
 
 /// How to repeat a login, in HTML.
 fn retry_advice(path: &str, is_personal: bool) -> String {
-    match is_personal {
-        true => {
-            format!("To try again, connect the account under <a href=\"{path}/#/accounts\">My accounts</a>.")
-        }
-        false => format!(
+    if is_personal {
+        format!("To try again, connect the account under <a href=\"{path}/#/accounts\">My accounts</a>.")
+    } else {
+        format!(
             "To try again, open the server in the <a href=\"{path}/#/registry\">registry</a> and log in, or run \
              <code>troupe server login</code> again."
-        ),
+        )
     }
 }
 

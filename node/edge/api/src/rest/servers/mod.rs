@@ -66,7 +66,8 @@ async fn list_servers(
     caller: Caller,
     ApiQuery(query): ApiQuery<ServerQuery>,
 ) -> ApiResult<Json<ServerPage>> {
-    let (view, audience) = (state.registry.view(), Audience::of(&caller.principal));
+    let view = state.registry.view();
+    let audience = Audience::of(&caller.principal);
     let is_shown = |server: &ServerName| state.shows_server(&caller.principal, server.as_str());
     let shows_all_tools = |server: &ServerName| {
         let policy = state.access.policy();
@@ -320,7 +321,8 @@ pub(super) async fn detail_of(
     let mut detail = if name.is_builtin() {
         builtin::detail(state).await
     } else {
-        let (view, health) = (state.registry.view(), state.health.view());
+        let view = state.registry.view();
+        let health = state.health.view();
         let audience = Audience::of(&caller.principal);
         view.detail(name.as_str(), &health, state.health.history(name), audience)
     };
@@ -415,9 +417,10 @@ async fn test_server(
     report.proposed_permissions = proposal;
     // The audit log has no credentials, which errors can quote.
     let error = report.error.as_deref().unwrap_or("the server did not respond");
-    let outcome = match report.ok {
-        true => Ok(()),
-        false => Err(Audience::Others.message(error, Some(&transport))),
+    let outcome = if report.ok {
+        Ok(())
+    } else {
+        Err(Audience::Others.message(error, Some(&transport)))
     };
     audited.ended(&outcome);
     Ok(Json(report))
@@ -445,7 +448,8 @@ async fn probe(state: &ApiState, name: &ServerName, caller: &Caller) -> ApiResul
     let settings = &state.config;
     let within = settings.health.probe_timeout_ms.millis() + settings.upstream.start_timeout_ms.millis();
     let report = state.health.probe(name, Deadline::within(within)).await?;
-    let (view, audience) = (state.registry.view(), Audience::of(&caller.principal));
+    let view = state.registry.view();
+    let audience = Audience::of(&caller.principal);
     Ok(view.report(name.as_str(), &report, audience))
 }
 

@@ -206,7 +206,8 @@ async fn request_of(
     let on_behalf_of = OnBehalfOf::principal(&caller.principal);
     let for_caller = |error| state.upstreams.error_for(Audience::of(&caller.principal), error);
     // Callers without any access to a server neither start it nor learn its state.
-    let (source, principal) = (CallSource::Rest, &caller.principal);
+    let source = CallSource::Rest;
+    let principal = &caller.principal;
     let request = CallContext::new(&source, principal, &name, method, Some(&params));
     let checked = state.upstreams.gate().check_server(&request);
     checked.map_err(for_caller)?;

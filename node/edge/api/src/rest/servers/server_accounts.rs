@@ -158,9 +158,10 @@ pub async fn count_tools(state: &ApiState, caller: &Caller, servers: &mut [Serve
     let is_personal = |server: &&mut ServerSummary| state.upstreams.has_personal_accounts(&server.name);
     let counted = servers.iter_mut().filter(is_personal).map(|server| async move {
         let is_online = matches!(server.status, HealthStatus::Online | HealthStatus::Degraded);
-        let count = match is_online {
-            true => tools_count(state, caller, &server.name).await,
-            false => None, // the request would start the server
+        let count = if is_online {
+            tools_count(state, caller, &server.name).await
+        } else {
+            None
         };
         server.tools_count = count.filter(|count| *count > 0);
     });
@@ -168,7 +169,8 @@ pub async fn count_tools(state: &ApiState, caller: &Caller, servers: &mut [Serve
 }
 
 async fn tools_count(state: &ApiState, caller: &Caller, server: &ServerName) -> Option<u32> {
-    let (viewer, deadline) = (state.viewer(&caller.principal), Deadline::within(COUNT_TIMEOUT));
+    let viewer = state.viewer(&caller.principal);
+    let deadline = Deadline::within(COUNT_TIMEOUT);
     let tools = viewer.list(server, ListKind::Tools, deadline).await.ok()?;
     u32::try_from(tools.iter().filter(|tool| tool.name != CONNECT_TOOL).count()).ok()
 }
@@ -194,9 +196,10 @@ fn in_words(entry: &ServerEntry, account: &AccountKey, secrets: &[SecretInfo]) -
     ServerAccount {
         server: entry.name.clone(),
         title: entry.title().to_owned(),
-        is_connected: match values.is_empty() {
-            true => is_set(account.login()),
-            false => values.iter().all(|value| value.is_set),
+        is_connected: if values.is_empty() {
+            is_set(account.login())
+        } else {
+            values.iter().all(|value| value.is_set)
         },
         values,
         is_automatic: entry.operation.token_audience.is_some(),
@@ -222,7 +225,8 @@ async fn put_server_account(
     ApiJson(given): ApiJson<AccountValues>,
 ) -> ApiResult<Json<ServerAccount>> {
     let subject = subject(&state, &caller, &name, &query).await?;
-    let (account, entry) = (&subject.account, &subject.entry);
+    let account = &subject.account;
+    let entry = &subject.entry;
     let secrets = checked(account, entry, given)?;
     let names: Vec<SecretName> = secrets.iter().map(|(name, _)| name.clone()).collect();
     let named = state.naming_user(&caller, entry.name.as_str(), query.user.as_deref());
@@ -271,16 +275,17 @@ fn checked(
     let transport = entry.operation.transport.as_ref();
     let names = transport.map(Transport::account_values).unwrap_or_default();
     if given.values.is_empty() {
-        let detail = match names.is_empty() {
-            true => format!(
+        let detail = if names.is_empty() {
+            format!(
                 "server {} accepts no values for accounts; connect the account with an OAuth login",
                 entry.name
-            ),
-            false => format!(
+            )
+        } else {
+            format!(
                 "`values` must not be empty; server {} requires: {}",
                 entry.name,
                 names.join(", ")
-            ),
+            )
         };
         return Err(ApiError::new(Code::InvalidField, detail));
     }
@@ -288,9 +293,10 @@ fn checked(
     for (name, value) in given.values {
         let shown: String = name.chars().take(80).collect();
         if !names.contains(&name) {
-            let takes = match names.is_empty() {
-                true => "no values, but a login with OAuth".to_owned(),
-                false => names.join(", "),
+            let takes = if names.is_empty() {
+                "no values, but a login with OAuth".to_owned()
+            } else {
+                names.join(", ")
             };
             return Err(wrong(
                 &shown,

@@ -98,7 +98,8 @@ fn listing(tool: &Arc<ToolDocument>) -> ToolListing {
 
 /// Counts only the tools that the caller may use, where access rules or the scope of the key deny some.
 pub fn count_permitted(state: &ApiState, caller: &Caller, servers: &mut [ServerSummary]) {
-    let (policy, principal) = (state.access.policy(), &caller.principal);
+    let policy = state.access.policy();
+    let principal = &caller.principal;
     if principal.may(Role::Admin) {
         return;
     }

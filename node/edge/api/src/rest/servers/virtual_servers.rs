@@ -107,7 +107,8 @@ async fn set_usable(
 
 /// Checks the virtual servers that a plan changes, as [`set_usable`] does. The tools of servers that also change are not known yet.
 pub(crate) async fn check_planned(state: &ApiState, plan: &Plan) -> Result<(), SetupError> {
-    let (before, after) = (&plan.before, &plan.after);
+    let before = &plan.before;
+    let after = &plan.after;
     let stays =
         |server: &ServerName| before.servers.get(server.as_str()) == after.servers.get(server.as_str());
     for (name, definition) in &after.virtual_servers {

@@ -79,7 +79,8 @@ impl Folder {
     /// Blocks.
     fn read(path: &Path) -> Result<Self, String> {
         let files = read_setup_files(path).map_err(|error| error.to_string())?;
-        let (mut digests, mut modified_at) = (String::new(), Timestamp::default());
+        let mut digests = String::new();
+        let mut modified_at = Timestamp::default();
         for file in &files {
             digests.push_str(&Documents::digest(&file.text));
             let time = std::fs::metadata(&file.name).and_then(|metadata| metadata.modified());
@@ -117,7 +118,9 @@ impl Folder {
 }
 
 async fn follow(weak: WeakApiState) {
-    let (mut seen, mut agreement, mut again_at) = (None, None, None);
+    let mut seen = None;
+    let mut agreement = None;
+    let mut again_at = None;
     loop {
         tokio::time::sleep(LOOK_EVERY).await;
         let Some(state) = weak.upgrade() else { return };
@@ -171,14 +174,16 @@ async fn catch_up(
     folder: Folder,
     agreement: Option<&Agreement>,
 ) -> Result<Option<String>, SetupError> {
-    let (progress, prune) = (&state.setups.folder, state.config.node.setup_prune);
+    let progress = &state.setups.folder;
+    let prune = state.config.node.setup_prune;
     let is_current = |applied: &AppliedFolder| applied.digest == folder.digest && applied.prune == prune;
     if let Some(applied) = progress.applied()?.filter(is_current) {
         return follow_secrets(state, applied).await;
     }
     // A new leader may not have read the last write of the former one.
     state.store.linearize(Deadline::within(WRITE_WITHIN)).await?;
-    let (node, mut modified_at) = (state.node_id.to_string(), folder.modified_at);
+    let node = state.node_id.to_string();
+    let mut modified_at = folder.modified_at;
     if let Some(applied) = progress.applied()? {
         if is_current(&applied) {
             return follow_secrets(state, applied).await;

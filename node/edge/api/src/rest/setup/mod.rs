@@ -220,9 +220,11 @@ async fn audit(state: &ApiState, plan: &Plan, source: &str, by: &Principal) {
                 .rules
                 .get(&change.name)
                 .or(plan.before.rules.get(&change.name));
-            let subject = match rule.filter(|_| change.table == "rules") {
-                Some(rule) => format!("{}, named {}", rule.in_words(), change.name),
-                None => change.name.clone(),
+            let subject = match rule {
+                Some(rule) if change.table == "rules" => {
+                    format!("{}, named {}", rule.in_words(), change.name)
+                }
+                _ => change.name.clone(),
             };
             // Values may be credentials.
             let fields: String = change

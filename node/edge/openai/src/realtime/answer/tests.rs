@@ -4,7 +4,8 @@ use serde_json::json;
 use super::*;
 
 fn turn(status: &str, answer: &str, calls: Value) -> Turn {
-    let (id, correlation_id) = ("00000000000000000000000001", "0".repeat(31) + "1");
+    let id = "00000000000000000000000001";
+    let correlation_id = "0".repeat(31) + "1";
     let turn = json!({"id": id, "correlation_id": correlation_id, "at": "2026-01-01T00:00:00Z",
         "question": "?", "answer": answer, "status": status, "route": null, "calls": calls, "duration_ms": null,
         "problem": null});

@@ -115,7 +115,8 @@ impl Access {
         record: &Record,
         limited_groups: &[String],
     ) -> Result<(), AccessError> {
-        let (directory, name) = (self.state.directory(), &record.group);
+        let directory = self.state.directory();
+        let name = &record.group;
         self.provisioned().remove(batch, KIND, record);
         let Some(group) = directory.groups.get(name) else {
             return Ok(());

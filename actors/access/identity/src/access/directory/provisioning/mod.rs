@@ -138,7 +138,8 @@ impl AccessHandle {
     /// [`AccessError::Outdated`] if `former` has changed or is gone, [`AccessError::Taken`] if a name or account belongs to another, and
     /// the errors of the same change by command.
     pub async fn provision(&self, by: &Principal, change: Provision) -> Result<Provisioned, AccessError> {
-        let (kind, by) = (change.kind, by.name.clone());
+        let kind = change.kind;
+        let by = by.name.clone();
         let change = Box::new(change);
         self.kept.linearize_for_write().await?;
         let id = self

@@ -95,7 +95,8 @@ impl Access {
         met: &mut Met,
         name: &str,
     ) -> Result<(), AccessError> {
-        let (directory, account) = (self.state.directory(), met.proof.account);
+        let directory = self.state.directory();
+        let account = met.proof.account;
         let Some(subject) = &met.proof.subject else {
             return Ok(());
         };

@@ -92,7 +92,8 @@ fn the_role_follows_the_newest_token() {
 #[test]
 fn tokens_that_change_nothing_are_rarely_written() {
     for (age_max, expected) in [(None, 24), (Some(Duration::from_secs(6_000)), 144)] {
-        let (mut directory, terms) = (directory(), ProofTerms { age_max });
+        let mut directory = directory();
+        let terms = ProofTerms { age_max };
         let seconds = 0..24 * 3_600;
         let written = seconds.filter(|s| show(&mut directory, terms, account(ADA, s * 1_000, &["x"]), USER));
         assert_eq!(written.count(), expected);

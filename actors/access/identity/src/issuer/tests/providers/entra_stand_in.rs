@@ -31,9 +31,10 @@ impl Documented for Entra {
             claims["oid"] = json!("o1");
             claims["preferred_username"] = json!("ada@example.org");
         }
-        match self.has_many_groups {
-            true => claims["_claim_names"] = json!({ "groups": "src1" }),
-            false => claims["groups"] = json!(["g-sales"]),
+        if self.has_many_groups {
+            claims["_claim_names"] = json!({ "groups": "src1" });
+        } else {
+            claims["groups"] = json!(["g-sales"]);
         }
         Some(claims)
     }

@@ -26,12 +26,15 @@ impl Documented for GitHub {
     }
 
     fn answer(&self, server: &StandIn, request: &Asked<'_>) -> Option<(StatusCode, Value)> {
-        let may_list = |list: Value| match self.may_read_organisations {
-            true => Some((StatusCode::OK, list)),
-            false => Some((
-                StatusCode::FORBIDDEN,
-                json!({ "message": "You need at least read:org scope" }),
-            )),
+        let may_list = |list: Value| {
+            if self.may_read_organisations {
+                Some((StatusCode::OK, list))
+            } else {
+                Some((
+                    StatusCode::FORBIDDEN,
+                    json!({ "message": "You need at least read:org scope" }),
+                ))
+            }
         };
         match request.path {
             "/login/oauth/access_token" => match server.exchanged(request) {

@@ -181,10 +181,11 @@ impl StandIn {
         );
         let scopes: Vec<&str> = begun["scope"].split(' ').collect();
         let mut tokens = json!({ "access_token": self.provider.access_token(self), "token_type": "Bearer" });
-        let claims = self
-            .provider
-            .id_token(&scopes)
-            .filter(|_| scopes.contains(&"openid"));
+        let claims = if scopes.contains(&"openid") {
+            self.provider.id_token(&scopes)
+        } else {
+            None
+        };
         if let Some(mut claims) = claims {
             claims["nonce"] = json!(begun["nonce"]);
             if claims.get("aud").is_none() {

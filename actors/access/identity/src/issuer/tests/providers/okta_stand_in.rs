@@ -26,14 +26,13 @@ impl Documented for Okta {
     }
 
     fn access_token(&self, server: &StandIn) -> String {
-        match self.is_custom {
-            true => {
-                let claims = json!({
-                    "aud": "api://default", "sub": "ada@example.org", "groups": ["Everyone", "Platform"],
-                });
-                server.sign(claims, &server.issuer())
-            }
-            false => Signer::new("internal").sign(&json!({ "iss": server.origin, "aud": server.origin })),
+        if self.is_custom {
+            let claims = json!({
+                "aud": "api://default", "sub": "ada@example.org", "groups": ["Everyone", "Platform"],
+            });
+            server.sign(claims, &server.issuer())
+        } else {
+            Signer::new("internal").sign(&json!({ "iss": server.origin, "aud": server.origin }))
         }
     }
 }

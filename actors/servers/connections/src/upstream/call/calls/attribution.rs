@@ -132,7 +132,10 @@ impl Abandoned {
 
 /// Whether both are the same principal.
 pub(super) fn are_same(one: Option<&Principal>, other: Option<&Principal>) -> bool {
-    let (Some(one), Some(other)) = (one, other) else {
+    let Some(one) = one else {
+        return false;
+    };
+    let Some(other) = other else {
         return false;
     };
     one.name == other.name && one.key_id == other.key_id && account_of(one) == account_of(other)
@@ -254,7 +257,9 @@ impl CallTable {
         };
         let mut passed = Ok(());
         for entry in entries.values().filter(|entry| entry.caller == caller) {
-            if let Some(progress) = entry.call.progress.as_ref().filter(|_| entry.is_at_server()) {
+            if let Some(progress) = entry.call.progress.as_ref()
+                && entry.is_at_server()
+            {
                 passed = progress.pass(message);
                 if passed.is_ok() {
                     break;
@@ -297,10 +302,11 @@ impl CallTable {
                 .collect()
         };
         clients.retain(|(_, client)| client.admits(&question));
-        if let Some(roots) = self.roots.as_ref().filter(|_| is_for_roots) {
-            match clients.is_empty() {
-                true => roots.have_changed(),
-                false => question.asks_for(roots.asked()),
+        if is_for_roots && let Some(roots) = self.roots.as_ref() {
+            if clients.is_empty() {
+                roots.have_changed()
+            } else {
+                question.asks_for(roots.asked())
             }
         }
         clients.truncate(1);
@@ -328,9 +334,10 @@ impl CallTable {
         // uses another call.
         clients.sort_by_cached_key(|(id, client)| (Some(*id) != first, client.put_through(), *id));
         question.may_belong_to_calls_of(self, caller);
-        let reason = match self.has_one_process.load(Ordering::Relaxed) {
-            true => Unattributed::UnsupportedByThisCaller,
-            false => Unattributed::Unsupported,
+        let reason = if self.has_one_process.load(Ordering::Relaxed) {
+            Unattributed::UnsupportedByThisCaller
+        } else {
+            Unattributed::Unsupported
         };
         QuestionsTo::put_to_first(&clients, question).map_err(|question| (question, reason))
     }

@@ -183,7 +183,10 @@ impl Deferred {
             .progress
             .as_ref()
             .and_then(|progress| progress.token.clone());
-        let (Some(caller), Some(token)) = (entry.caller, token) else {
+        let Some(caller) = entry.caller else {
+            return;
+        };
+        let Some(token) = token else {
             return;
         };
         let task = TaskToken { call, caller, token };

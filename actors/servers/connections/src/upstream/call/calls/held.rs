@@ -110,7 +110,8 @@ impl CallTable {
         };
         let mut refused = 0;
         for held in released {
-            let (caller, question) = (held.caller(), held.question);
+            let caller = held.caller();
+            let question = held.question;
             let asked = match caller {
                 Ok(caller) => self.ask_caller(caller, None, question),
                 Err(reason) => Err((question, reason)),

@@ -21,7 +21,8 @@ fn principal(name: &str) -> Arc<Principal> {
 }
 
 fn new_call(progress: Option<ProgressTo>) -> NewCall {
-    let (method, name) = ("tools/call".into(), Some("now".into()));
+    let method = "tools/call".into();
+    let name = Some("now".into());
     NewCall {
         method,
         name,
@@ -142,7 +143,8 @@ fn parallel_calls_of_one_client_get_one_question_each() {
     let (_second, mut second_asked) = at_server(&table, ANN, FORMS);
     assert!(table.ask(None, question("elicitation/create").0).is_ok());
     assert!(table.ask(None, question("elicitation/create").0).is_ok());
-    let (left, right) = (first_asked.try_recv(), second_asked.try_recv());
+    let left = first_asked.try_recv();
+    let right = second_asked.try_recv();
     assert!(left.is_ok() && right.is_ok());
     drop(left);
     assert!(second_asked.try_recv().is_ok(), "it may belong to the other call");
@@ -364,12 +366,11 @@ fn a_call_is_listed_until_it_is_dropped_and_their_number_is_limited() {
 #[tokio::test]
 async fn a_lost_connection_loses_sent_calls_and_allows_others_to_be_repeated() {
     let table = table(9);
-    let (sent, queued, waiting) = (
-        table.begin(new_call(None)).unwrap(),
-        table.begin(new_call(None)).unwrap(),
-        table.begin(new_call(None)).unwrap(),
-    );
-    let (sent_answer, queued_answer) = (table.arm(sent.id, 1), table.arm(queued.id, 1));
+    let sent = table.begin(new_call(None)).unwrap();
+    let queued = table.begin(new_call(None)).unwrap();
+    let waiting = table.begin(new_call(None)).unwrap();
+    let sent_answer = table.arm(sent.id, 1);
+    let queued_answer = table.arm(queued.id, 1);
     table.mark_sent([sent.id]);
     table.connection_lost(2, "another");
     table.connection_lost(1, "killed");

@@ -14,7 +14,8 @@ impl CallTable {
     ///
     /// The timeout is paused while the client answers a question of the server.
     pub async fn timed_out(&self, id: u64, timeout: Option<Duration>, deadline: Deadline) -> Duration {
-        let (began, deadline) = (Instant::now(), deadline.instant());
+        let began = Instant::now();
+        let deadline = deadline.instant();
         let Some(timeout) = timeout else {
             self.timers.until(deadline).await;
             return began.elapsed();

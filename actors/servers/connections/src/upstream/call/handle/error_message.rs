@@ -186,7 +186,8 @@ fn masked(message: String, params: Option<&RawValue>) -> String {
             Value::Null | Value::Bool(_) => {}
         }
     }
-    let (mut kept, mut end) = (String::new(), 0);
+    let mut kept = String::new();
+    let mut end = 0;
     for (at, word) in words(&message).filter(|(_, word)| is_quoted[&word.to_lowercase()]) {
         let between = &message[end..at];
         if end == 0 || words(between).next().is_some() {

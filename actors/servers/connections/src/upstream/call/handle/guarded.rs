@@ -91,9 +91,11 @@ impl UpstreamHandle {
                 .request_directly(method, Envelope::of(params.as_ref()), options)
                 .await;
         };
-        let (gate, deadline) = (self.gate(), options.deadline);
+        let gate = self.gate();
+        let deadline = options.deadline;
         // Moved, not cloned: only the gate and the guards read them.
-        let (source, task_tool) = (std::mem::take(&mut options.source), options.task_tool.take());
+        let source = std::mem::take(&mut options.source);
+        let task_tool = options.task_tool.take();
         let base = CallContext {
             task_tool: task_tool.as_deref(),
             began: options.began,
@@ -105,7 +107,8 @@ impl UpstreamHandle {
             answer = form::take_answer(&mut text);
             params = text.map(Params::from);
         }
-        let (mut notes, mut notice) = (Vec::new(), None);
+        let mut notes = Vec::new();
+        let mut notice = None;
         let request = CallContext {
             envelope: Envelope::of(params.as_ref()),
             ..base
@@ -129,7 +132,8 @@ impl UpstreamHandle {
             let checked = self.checked(&request, deadline).await;
             waiting.end();
             let checked = checked?;
-            (notes, notice) = (checked.notes, checked.notice);
+            notes = checked.notes;
+            notice = checked.notice;
             params = checked.changed.map(Params::from).or(params);
         }
         let request = CallContext {
@@ -160,7 +164,7 @@ impl UpstreamHandle {
         {
             approvals.give_back(grant).await;
         }
-        if let Some(guards) = gate.guards().filter(|_| is_guarded) {
+        if is_guarded && let Some(guards) = gate.guards() {
             reply = match reply {
                 Ok(reply) => {
                     let era = self.era();
@@ -209,7 +213,11 @@ impl UpstreamHandle {
             let noted = Box::pin(runner.before_sending(permit)).await;
             noted.map_err(|error| held(request, error.code(), error.to_string()))?;
         }
-        let guards = self.gate().guards().filter(|_| !request.is_forwarding());
+        let guards = if !request.is_forwarding() {
+            self.gate().guards()
+        } else {
+            None
+        };
         let screen = guards.and_then(|guards| guards.screen(request));
         let deadline = options.deadline;
         // Only the server's questions wait for a later caller. The form of an approval does not, because approvers can decide without it.
@@ -240,12 +248,11 @@ impl UpstreamHandle {
         deadline: Deadline,
     ) -> Result<(), CallRefused> {
         let gate = self.gate();
-        match gate.needs_annotations(request) {
-            true => {
-                let request = self.with_annotations(request, deadline).await;
-                gate.check_before_guards(&request).await
-            }
-            false => gate.check_before_guards(request).await,
+        if gate.needs_annotations(request) {
+            let request = self.with_annotations(request, deadline).await;
+            gate.check_before_guards(&request).await
+        } else {
+            gate.check_before_guards(request).await
         }
     }
 
@@ -285,10 +292,10 @@ impl UpstreamHandle {
     /// The response to a request for a result that a guard has stored; `None` for all other requests. It requires the
     /// right to call the tool, not the right to read the server's resources.
     async fn read_kept(&self, request: &CallContext<'_>, deadline: Deadline) -> Option<RawReply> {
-        let guards = self
-            .gate()
-            .guards()
-            .filter(|_| request.method == method::RESOURCES_READ)?;
+        if request.method != method::RESOURCES_READ {
+            return None;
+        }
+        let guards = self.gate().guards()?;
         let (uri, kept) = guards.kept_at(request)?;
         let missing = || Some(RawReply::Error(no_kept_result(&uri)));
         let Some(kept) = kept else {
@@ -367,7 +374,10 @@ impl UpstreamHandle {
                 }
                 is_form_closed = client.answer_about(&shown) == Some(FormAnswer::Nothing);
             }
-            if let Some(runner) = runner.filter(|_| approval.is_pending() && !is_form_closed) {
+            if let Some(runner) = runner
+                && approval.is_pending()
+                && !is_form_closed
+            {
                 let (code, reason) = approval.refusal();
                 let waited = Box::pin(runner.wait_for(approvals, approval, request)).await;
                 waited.map_err(|(code, reason)| refused(code, reason))?;
@@ -375,12 +385,11 @@ impl UpstreamHandle {
                 return Err(held(request, code, reason).into());
             }
             let until = *wait_until.get_or_insert_with(|| wait_deadline(request.source, deadline));
-            let decided = match is_form_closed {
-                true => Some(approval),
-                false => {
-                    let deciding = Box::pin(approvals.decided(approval, request, until));
-                    self.for_approval(request, deciding).await.map_err(failed)?
-                }
+            let decided = if is_form_closed {
+                Some(approval)
+            } else {
+                let deciding = Box::pin(approvals.decided(approval, request, until));
+                self.for_approval(request, deciding).await.map_err(failed)?
             };
             if let Some(approval) = decided {
                 let refused = |code, reason| {

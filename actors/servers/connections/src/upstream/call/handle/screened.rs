@@ -27,12 +27,15 @@ impl UpstreamHandle {
             Some(_) => self.with_listed_uri(request, options.deadline).await,
             None => None,
         };
-        let (mut to_caller, mut notifications) = (None, None);
+        let mut to_caller = None;
+        let mut notifications = None;
         if let Some(screen) = &screen {
             options.questions = options.questions.map(|to| to.through(screen.clone()));
             if let Some(progress) = options.progress.take() {
                 let (sender, receiver) = mpsc::channel(progress.max_capacity());
-                (options.progress, to_caller, notifications) = (Some(sender), Some(progress), Some(receiver));
+                options.progress = Some(sender);
+                to_caller = Some(progress);
+                notifications = Some(receiver);
             }
         }
         let envelope = match &listed {
@@ -69,13 +72,14 @@ impl UpstreamHandle {
 
     /// The parameters with the server's own address, if the request reads a resource that is listed with a masked one.
     async fn with_listed_uri(&self, request: &CallContext<'_>, deadline: Deadline) -> Option<Box<RawValue>> {
-        let uri = request
-            .name()
-            .filter(|_| request.method == method::RESOURCES_READ)?;
-        let guards = self
-            .gate()
-            .guards()
-            .filter(|_| GuardsHandle::is_masked_uri(&uri))?;
+        if request.method != method::RESOURCES_READ {
+            return None;
+        }
+        let uri = request.name()?;
+        let guards = self.gate().guards()?;
+        if !GuardsHandle::is_masked_uri(&uri) {
+            return None;
+        }
         let listed = Box::pin(self.list_as_given(ListKind::Resources, deadline)).await;
         guards.with_listed_uri(request, &listed.ok()?)
     }

@@ -188,15 +188,17 @@ impl UpstreamHandle {
         envelope: Envelope<'_>,
         mut options: CallOptions,
     ) -> Result<RawReply, UpstreamError> {
-        let principal = match self.gate().is_open() {
-            true => None,
-            false => options.principal.clone(),
+        let principal = if self.gate().is_open() {
+            None
+        } else {
+            options.principal.clone()
         };
         let Some(principal) = principal else {
             return self.forward(method, envelope, options).await;
         };
         // Moved, not cloned: only the gate reads them.
-        let (source, task_tool) = (std::mem::take(&mut options.source), options.task_tool.take());
+        let source = std::mem::take(&mut options.source);
+        let task_tool = options.task_tool.take();
         let deadline = options.deadline;
         let request = CallContext {
             task_tool: task_tool.as_deref(),
@@ -276,9 +278,10 @@ impl UpstreamHandle {
         deadline: Deadline,
     ) -> Result<CallPermit, CallRefused> {
         let gate = self.gate();
-        let mut permit = match gate.needs_annotations(request) {
-            true => gate.enter(&boxed(|| self.with_annotations(request, deadline)).await),
-            false => gate.enter(request),
+        let mut permit = if gate.needs_annotations(request) {
+            gate.enter(&boxed(|| self.with_annotations(request, deadline)).await)
+        } else {
+            gate.enter(request)
         }?;
         if permit.is_pending() {
             boxed(|| permit.admitted()).await?;
@@ -319,12 +322,11 @@ impl UpstreamHandle {
         request: &CallContext<'_>,
         deadline: Deadline,
     ) -> Result<(), Denial> {
-        match self.gate().needs_annotations(request) {
-            true => {
-                let request = self.with_annotations(request, deadline).await;
-                self.gate().check_again(&request)
-            }
-            false => self.gate().check_again(request),
+        if self.gate().needs_annotations(request) {
+            let request = self.with_annotations(request, deadline).await;
+            self.gate().check_again(&request)
+        } else {
+            self.gate().check_again(request)
         }
     }
 
@@ -363,7 +365,10 @@ impl UpstreamHandle {
             Target::Live { pooled_server, .. } => pooled_server.config.is_described(),
             Target::Placed(placed) => placed.is_described(),
         };
-        let error = ErrorObject::read(error).filter(|_| is_own)?;
+        if !is_own {
+            return None;
+        }
+        let error = ErrorObject::read(error)?;
         let code = edit::string_member(error.data.as_deref()?, "code")?;
         Some(OwnProblem {
             code: code.parse().ok()?,

@@ -80,7 +80,8 @@ impl UpstreamsHandle {
         options: ConnectOptions,
         start_timeout: Option<Duration>,
     ) -> Trial {
-        let (secrets, bearers) = (&*self.connection_pool.secrets, &*self.connection_pool.bearers);
+        let secrets = &*self.connection_pool.secrets;
+        let bearers = &*self.connection_pool.bearers;
         self.try_out_with((secrets, bearers), name, transport, options, start_timeout)
             .await
     }
@@ -107,9 +108,13 @@ impl UpstreamsHandle {
             test: None,
         };
         let files = self.connection_pool.settings.server_files.as_deref();
-        let (Some(sandbox), Some(files), KeptFiles::Nothing | KeptFiles::Packages) =
-            (&plan.options.sandbox, files, plan.options.kept_files)
-        else {
+        let Some(sandbox) = &plan.options.sandbox else {
+            return self.attempt(&plan).await;
+        };
+        let Some(files) = files else {
+            return self.attempt(&plan).await;
+        };
+        if !matches!(plan.options.kept_files, KeptFiles::Nothing | KeptFiles::Packages) {
             return self.attempt(&plan).await;
         };
         let test = Arc::new(TestRun::new(files));

@@ -57,7 +57,8 @@ impl ServerConfig {
 
     pub fn settings_digest(&self) -> String {
         let transport = serde_json::to_string(&*self.transport.lock()).unwrap_or_default();
-        let (options, restarted_at) = (self.options.lock().clone(), *self.restarted_at.lock());
+        let options = self.options.lock().clone();
+        let restarted_at = *self.restarted_at.lock();
         hex::encode(Sha256::digest(format!(
             "{transport} {options:?} {restarted_at:?}"
         )))

@@ -116,7 +116,8 @@ pub(in crate::upstream) fn dormant(
     recording: Recording,
     on_notice: OnNotice,
 ) -> Connection {
-    let (calls, log) = (Arc::clone(&pooled_server.calls), Arc::clone(&pooled_server.log));
+    let calls = Arc::clone(&pooled_server.calls);
+    let log = Arc::clone(&pooled_server.log);
     let context = ConnectionContext::new(calls, log, on_notice, pooled_server.connection_key.profile);
     let info = recording.info.clone();
     let dialect = match info.era {
@@ -128,10 +129,9 @@ pub(in crate::upstream) fn dormant(
 
 /// The handshake of one person stays in memory.
 fn handshake_file(pooled_server: &PooledServer) -> Option<PathBuf> {
-    let files = pooled_server
-        .settings
-        .server_files
-        .as_ref()
-        .filter(|_| pooled_server.connection_key.is_shared())?;
+    let files = pooled_server.settings.server_files.as_ref()?;
+    if !pooled_server.connection_key.is_shared() {
+        return None;
+    }
     Some(files.of(&pooled_server.name).join(FILE))
 }

@@ -46,7 +46,8 @@ pub(super) async fn set_log_level(
     };
     // Clients that have set no level share the connection.
     let level = wanted.min(USUAL);
-    let (began, deadline) = (Instant::now(), options.connect_deadline());
+    let began = Instant::now();
+    let deadline = options.connect_deadline();
     let locked = timeout_at(deadline.instant(), pooled_server.log_level.changing.lock()).await;
     let Ok(_one_at_a_time) = locked else {
         return Err(pooled_server.timeout_error(method::LOGGING_SET_LEVEL, began.elapsed()));

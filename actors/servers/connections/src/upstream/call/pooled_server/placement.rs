@@ -37,7 +37,8 @@ impl ServerPlacement {
 
     /// Whether the replica on another node speaks for the server.
     pub fn is_further_replica(&self) -> bool {
-        let (membership, own) = (self.cluster.membership(), self.cluster.node_id());
+        let membership = self.cluster.membership();
+        let own = self.cluster.node_id();
         let placement = self.address.placement_in(&membership.placements);
         placement.is_some_and(|placement| placement.runs_on(own))
             && self.address.owner(&membership).is_some_and(|first| first != own)

@@ -121,9 +121,8 @@ impl PooledServer {
             questions: options.questions,
             long_call: options.long_call,
         };
-        if let Some(caller) = outgoing
-            .caller
-            .filter(|_| !self.connection_key.is_shared() || self.config.is_process())
+        if let Some(caller) = outgoing.caller
+            && (!self.connection_key.is_shared() || self.config.is_process())
         {
             self.activity.note_caller(caller);
         }
@@ -163,7 +162,10 @@ impl PooledServer {
         loop {
             let (outcome, reply) = self.call_with_circuit_breaker(call, outgoing).await;
             let may_repeat = outcome == CallOutcome::Fails && retries < RETRIES_MAX;
-            let Some(again) = again.as_ref().filter(|_| may_repeat) else {
+            if !may_repeat {
+                return reply;
+            }
+            let Some(again) = again.as_ref() else {
                 return reply;
             };
             let pause = retry::BACKOFF.pause(retries, fastrand::f64());
@@ -190,7 +192,8 @@ impl PooledServer {
         call: NewCall,
         outgoing: &Outgoing<'_>,
     ) -> (CallOutcome, Result<RawReply, UpstreamError>) {
-        let (server, method) = (&self.name, outgoing.method);
+        let server = &self.name;
+        let method = outgoing.method;
         let not_made = |error| (CallOutcome::Nothing, Err(error));
         let permit = match self.circuit.enter(self.activity.age()) {
             Ok(permit) => permit,
@@ -250,7 +253,8 @@ impl PooledServer {
         id: u64,
         outgoing: &Outgoing<'_>,
     ) -> (CallOutcome, Result<RawReply, UpstreamError>) {
-        let (method, name) = (outgoing.method, outgoing.name);
+        let method = outgoing.method;
+        let name = outgoing.name;
         let id_as_text = || AttributeValue::Text(id.to_string());
         self.system.traces().annotate("jsonrpc.request.id", id_as_text);
         let mut has_read_tools_again = false;
@@ -462,9 +466,9 @@ struct Title<'a> {
 
 impl fmt::Display for Title<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self.name.filter(|_| has_public_name(self.method)) {
-            Some(name) => write!(f, "{} {name}", self.method),
-            None => f.write_str(self.method),
+        match self.name {
+            Some(name) if has_public_name(self.method) => write!(f, "{} {name}", self.method),
+            _ => f.write_str(self.method),
         }
     }
 }

@@ -124,7 +124,8 @@ impl UpstreamsHandle {
         if settings.is_none_or(|settings| settings.issuer != issuer) {
             return;
         }
-        let (identity, digest): (_, [u8; 32]) = (principal.identity(), Sha256::digest(token).into());
+        let identity = principal.identity();
+        let digest: [u8; 32] = Sha256::digest(token).into();
         let is_stored = exchanges.presented.lock().contains(&identity, &digest);
         if is_stored || !self.connection_pool.servers.has_token_audiences() {
             return;
@@ -311,7 +312,9 @@ mod tests {
     #[test]
     fn the_tokens_of_a_callers_clients_are_stored_once() {
         let mut presented = PresentedTokens::default();
-        let (ada, desktop, editor) = ("account:ada", [1; 32], [2; 32]);
+        let ada = "account:ada";
+        let desktop = [1; 32];
+        let editor = [2; 32];
         presented.insert(ada.to_owned(), desktop);
         presented.insert(ada.to_owned(), editor);
         assert!(presented.contains(ada, &desktop) && presented.contains(ada, &editor));

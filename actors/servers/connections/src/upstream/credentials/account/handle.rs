@@ -96,7 +96,8 @@ impl UpstreamsHandle {
     /// As [`get`](Self::get); [`UpstreamError::NeedsAccount`] if the server rejects the credentials.
     #[boxed_future]
     pub async fn try_account(&self, account: &AccountKey, timeout: Duration) -> Result<(), UpstreamError> {
-        let (connection_pool, server) = (&self.connection_pool, &account.server);
+        let connection_pool = &self.connection_pool;
+        let server = &account.server;
         let registered = connection_pool.servers.find(server);
         let transport = registered.and_then(|registered| registered.transport);
         let transport = transport.ok_or_else(|| UpstreamError::NoTransport(server.clone()))?;
@@ -109,9 +110,10 @@ impl UpstreamsHandle {
             Some(timeout),
         );
         let trial = trial.await;
-        match trial.is_unauthorized {
-            true => Err(connection_pool.needs_account(server)),
-            false => trial.outcome.map(drop),
+        if trial.is_unauthorized {
+            Err(connection_pool.needs_account(server))
+        } else {
+            trial.outcome.map(drop)
         }
     }
 
@@ -200,9 +202,10 @@ impl UpstreamConnectionPool {
         let values = transport.map(|transport| transport.account_values());
         let values = values.unwrap_or_default();
         let has = |secret: Result<_, _>| secret.is_ok_and(|secret| self.secrets.contains(&secret));
-        match values.is_empty() {
-            true => has(account.login()),
-            false => values.iter().all(|value| has(account.value(value))),
+        if values.is_empty() {
+            has(account.login())
+        } else {
+            values.iter().all(|value| has(account.value(value)))
         }
     }
 

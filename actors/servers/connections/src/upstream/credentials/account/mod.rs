@@ -164,7 +164,8 @@ mod tests {
 
     #[test]
     fn secrets_say_whose_they_are_and_for_which_server() {
-        let (login, github) = (account(ADA).login().unwrap(), ServerName::new("github").unwrap());
+        let login = account(ADA).login().unwrap();
+        let github = ServerName::new("github").unwrap();
         assert!(is_secret_of_owner(&login, ADA) && !is_secret_of_owner(&login, KEY));
         assert_eq!(server_of(&login), Some(github.as_str()));
         let shared = SecretName::new("server/github/oauth/login").unwrap();

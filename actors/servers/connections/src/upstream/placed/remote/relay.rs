@@ -46,24 +46,28 @@ impl CallRelay<'_> {
             return;
         };
         let token = message.message().ok().and_then(|message| {
-            let params = message
-                .params
-                .filter(|_| message.method() == method::NOTIFICATION_PROGRESS)?;
+            let params = message.params?;
+            if message.method() != method::NOTIFICATION_PROGRESS {
+                return None;
+            }
             Some(edit::member(params, meta::PROGRESS_TOKEN)?.get().to_owned())
         });
         if token.is_some() {
             self.calls.restart_timeout(self.call);
         }
         let is_own = token.is_some() && token == self.own_token;
-        if let Some(sender) = self.notifications.filter(|_| !is_own) {
+        if !is_own && let Some(sender) = self.notifications {
             // The queue is bounded; notifications that do not fit are dropped.
             let _ = sender.try_send(message);
         }
     }
 
     pub fn question(&self, number: u32, method: String, params: Option<Box<RawValue>>, id: Box<RawValue>) {
-        let (remote, runtime) = (Arc::downgrade(self.remote), Handle::current());
-        let (address, node, request) = (self.address.clone(), self.node, self.request);
+        let remote = Arc::downgrade(self.remote);
+        let runtime = Handle::current();
+        let address = self.address.clone();
+        let node = self.node;
+        let request = self.request;
         let answer_to = move |line| {
             if let Some(remote) = remote.upgrade() {
                 let answer = ClientAnswer {

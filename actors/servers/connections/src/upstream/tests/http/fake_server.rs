@@ -123,10 +123,8 @@ async fn answer(
 ) -> Response {
     let header = |name: &str| header_in(&headers, name);
     let message: Value = serde_json::from_slice(&body).unwrap_or_default();
-    let (id, method) = (
-        message["id"].clone(),
-        message["method"].as_str().unwrap_or("").to_owned(),
-    );
+    let id = message["id"].clone();
+    let method = message["method"].as_str().unwrap_or("").to_owned();
     fake.seen.lock().push(format!(
         "{http} {method} version={} session={} mcp-method={} mcp-name={} auth={} region={} {}",
         header("mcp-protocol-version"),

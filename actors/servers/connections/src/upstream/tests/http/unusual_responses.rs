@@ -62,10 +62,8 @@ fn response_to(request: &str, message: &Value, seen: &Seen) -> (String, String) 
     const JSON: &str = "200 OK\r\ncontent-type: application/json";
     let reply = |id: &Value, result: Value| json!({"jsonrpc": "2.0", "id": id, "result": result}).to_string();
     let saying = |id: &Value, text: &str| reply(id, json!({"content": [{"type": "text", "text": text}]}));
-    let (id, tool) = (
-        &message["id"],
-        message["params"]["name"].as_str().unwrap_or_default(),
-    );
+    let id = &message["id"];
+    let tool = message["params"]["name"].as_str().unwrap_or_default();
     let mut seen = seen.lock();
     if !tool.is_empty() || request == "GET /result" {
         seen.push((request.to_owned(), id.clone()));

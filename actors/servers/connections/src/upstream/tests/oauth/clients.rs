@@ -25,7 +25,8 @@ async fn personal_client(bed: &Bed) -> Result<String, LoginError> {
 
 #[tokio::test]
 async fn people_use_the_administrators_client_only_at_its_authorization_server() {
-    let (bed, server) = (Bed::new().await, serve(3_600).await);
+    let bed = Bed::new().await;
+    let server = serve(3_600).await;
     register_at(&bed, &server);
     let login = ServerLogin {
         client_id: Some("company".to_owned()),
@@ -40,7 +41,8 @@ async fn people_use_the_administrators_client_only_at_its_authorization_server()
 
 #[tokio::test]
 async fn without_announced_pkce_an_administrator_must_confirm_the_authorization_server() {
-    let (bed, server) = (Bed::new().await, serve(3_600).await);
+    let bed = Bed::new().await;
+    let server = serve(3_600).await;
     register_at(&bed, &server);
     server.guarded.announces_pkce.store(false, Ordering::SeqCst);
     let refused = personal_client(&bed).await.unwrap_err().to_string();
@@ -60,7 +62,8 @@ async fn without_announced_pkce_an_administrator_must_confirm_the_authorization_
 
 #[tokio::test]
 async fn the_client_document_comes_before_registration() {
-    let (bed, server) = (Bed::new().await, serve(3_600).await);
+    let bed = Bed::new().await;
+    let server = serve(3_600).await;
     register_at(&bed, &server);
     server.guarded.reads_documents.store(true, Ordering::SeqCst);
     let public = "https://troupe.example/api/v1/oauth/callback";

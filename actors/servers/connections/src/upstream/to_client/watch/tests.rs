@@ -81,7 +81,8 @@ async fn an_unanswered_subscription_does_not_delay_others() {
     // The remaining ones are tried again after growing pauses.
     let subscriptions = subscriptions();
     let pauses_up_to = |seconds| {
-        let (pause, longest) = (subscriptions.tried(false).unwrap(), Duration::from_secs(seconds));
+        let pause = subscriptions.tried(false).unwrap();
+        let longest = Duration::from_secs(seconds);
         assert!(
             (longest / 2..=longest).contains(&pause),
             "{pause:?} of {seconds} s"

@@ -264,7 +264,8 @@ impl Addresses {
         if found.is_empty() {
             return;
         }
-        let (former, home) = (self.listed.load_full(), self.home());
+        let former = self.listed.load_full();
+        let home = self.home();
         // The connection began at the only address that the name had.
         if let ([only], None) = (former.as_slice(), &home)
             && found.len() > 1
@@ -284,7 +285,8 @@ impl Addresses {
         if !self.are_in_use() {
             return None;
         }
-        let (listed, home) = (self.listed.load_full(), self.home());
+        let listed = self.listed.load_full();
+        let home = self.home();
         let home_ip = home.as_ref().map(|home| home.ip);
         let mut checks = Vec::new();
         for address in listed.iter() {
@@ -348,10 +350,8 @@ impl Addresses {
             let response = client.request(Method::OPTIONS, self.url.clone()).send().await;
             return Some(response.ok()?.status());
         }
-        let (path, host) = (
-            self.url.path(),
-            &self.url[Position::BeforeHost..Position::AfterPort],
-        );
+        let path = self.url.path();
+        let host = &self.url[Position::BeforeHost..Position::AfterPort];
         let lines = format!("OPTIONS {path} HTTP/1.1\r\nhost: {host}\r\nuser-agent: {AGENT}\r\n");
         let write_head = |head: &mut Vec<u8>| head.extend_from_slice(lines.as_bytes());
         let response = address.connections.send(write_head, &[]).await.ok()?;

@@ -54,7 +54,10 @@ impl HttpLinkState {
             };
             drop(response);
             let is_legacy = self.dialect.read().era() == Era::Legacy;
-            let Some(last_event_id) = resume.last_event_id.as_deref().filter(|_| is_legacy) else {
+            if !is_legacy {
+                return Err(ended);
+            }
+            let Some(last_event_id) = resume.last_event_id.as_deref() else {
                 return Err(ended);
             };
             let taken_up = Box::pin(self.take_up(last_event_id, resume.pause, is_broken)).await;
@@ -189,7 +192,10 @@ impl Default for Resume {
 
 /// Where the result is in the text of a message, if the message is the response to this request.
 pub(super) fn result_span(id: u64, message: &Message<'_>, text: &[u8]) -> Option<Range<usize>> {
-    let result = message.result.filter(|_| message.id_u64() == Some(id))?;
+    let result = message.result?;
+    if message.id_u64() != Some(id) {
+        return None;
+    }
     Some(edit::span_in(text, result))
 }
 

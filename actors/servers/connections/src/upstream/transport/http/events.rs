@@ -105,7 +105,8 @@ impl Parser {
     }
 
     fn push(&mut self, part: &[u8]) -> Result<(), Failure> {
-        let (length, length_max) = (self.buffer.len() + part.len(), self.bytes_max + DATA_FIELD_BYTES);
+        let length = self.buffer.len() + part.len();
+        let length_max = self.bytes_max + DATA_FIELD_BYTES;
         if length > length_max {
             return Err(Failure::TooLarge(self.bytes_max));
         }
@@ -167,7 +168,8 @@ mod tests {
             .as_bytes()
             .chunks(piece_bytes)
             .map(|piece| Ok(Bytes::copy_from_slice(piece)));
-        let (mut events, mut all) = (Events::new(stream::iter(pieces), bytes_max), Vec::new());
+        let mut events = Events::new(stream::iter(pieces), bytes_max);
+        let mut all = Vec::new();
         while let Some(event) = block_on(events.next())? {
             all.push(event);
         }

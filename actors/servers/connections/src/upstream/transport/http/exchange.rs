@@ -120,7 +120,11 @@ impl HttpLinkState {
             ),
             (
                 header::NAME,
-                outgoing.name.filter(|_| is_modern).map(header::encode_value),
+                if is_modern {
+                    outgoing.name.map(header::encode_value)
+                } else {
+                    None
+                },
             ),
             (
                 meta::TRACEPARENT,
@@ -141,7 +145,7 @@ impl HttpLinkState {
                 headers.push((name, text.as_bytes()));
             }
         }
-        if let Some(mirrored) = outgoing.mirrored.filter(|_| is_modern) {
+        if is_modern && let Some(mirrored) = outgoing.mirrored {
             headers.extend(
                 mirrored
                     .iter()
@@ -237,9 +241,10 @@ impl HttpLinkState {
     ) -> Result<RawReply, Failure> {
         let rejection = self.rejection(response).await?;
         let verdict = rejection.verdict(session.as_deref(), Some(outgoing.id));
-        match self.has_new_session(verdict, session.as_ref()).await? {
-            true => self.repeat(outgoing).await,
-            false => self.judge_rejection(&rejection),
+        if self.has_new_session(verdict, session.as_ref()).await? {
+            self.repeat(outgoing).await
+        } else {
+            self.judge_rejection(&rejection)
         }
     }
 
@@ -427,7 +432,8 @@ impl HttpLinkState {
     }
 
     async fn rejection(&self, response: Response) -> Result<Rejection, Failure> {
-        let (status, wants_login) = (response.status(), self.target.wants_login(&response));
+        let status = response.status();
+        let wants_login = self.target.wants_login(&response);
         let retry_after = retry_after(&response.headers(), SystemTime::now());
         let moved_to = answer::redirect_of(&response, &self.target.url);
         let body = if wants_login {
@@ -500,7 +506,8 @@ impl HttpLinkState {
 
     /// The callback that sends a later response.
     fn answer_to(&self) -> AnswerTo {
-        let (link_state, runtime) = (self.itself.clone(), Handle::current());
+        let link_state = self.itself.clone();
+        let runtime = Handle::current();
         Box::new(move |line| {
             let Some(link_state) = link_state.upgrade() else {
                 return;

@@ -186,7 +186,8 @@ async fn sweep(connections: Weak<Http1Pool>) {
         let Some(connections) = connections.upgrade() else {
             return;
         };
-        let (mut idle, now) = (connections.idle.lock(), Instant::now());
+        let mut idle = connections.idle.lock();
+        let now = Instant::now();
         idle.retain_mut(|idle| idle.readiness(now) != Readiness::Unusable);
         if idle.is_empty() {
             idle.shrink_to_fit();

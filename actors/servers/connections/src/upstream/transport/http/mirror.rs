@@ -256,7 +256,8 @@ mod tests {
                 .map(|(name, value)| (format!("mcp-param-{name}"), value.map(str::to_owned)));
             super::check(&mirrors, Some(&params), &given.collect())
         };
-        let (region, count) = (("region", Some("eu")), ("count", Some("42.0")));
+        let region = ("region", Some("eu"));
+        let count = ("count", Some("42.0"));
         assert!(check(r#"{"region":"eu","count":42}"#, &[region, count]).is_ok());
         assert!(check(r#"{"region":null}"#, &[]).is_ok());
         assert!(check(r#"{"region":"eu"}"#, &[region, ("unknown", None)]).is_ok());

@@ -36,11 +36,13 @@ impl Response {
             None => Ok(response),
             Some(b"gzip") if response.bytes_expected() == Some(0) => Ok(response),
             Some(b"gzip") => {
-                let (status, headers) = (response.status(), response.headers().into_owned());
+                let status = response.status();
+                let headers = response.headers().into_owned();
                 let mut decoder = GzipDecoder::new(StreamReader::new(response.map_err(io::Error::other)));
                 decoder.multiple_members(true);
                 let mut decoded = http::Response::new(Body::wrap_stream(ReaderStream::new(decoder)));
-                (*decoded.status_mut(), *decoded.headers_mut()) = (status, headers);
+                *decoded.status_mut() = status;
+                *decoded.headers_mut() = headers;
                 Ok(Self::General(Box::new(decoded)))
             }
             Some(_) => check_decoded(&response.headers()).map(|()| response),

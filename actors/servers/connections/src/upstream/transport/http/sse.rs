@@ -217,9 +217,11 @@ impl SseLinkState {
                 }
             })?;
             let other = self.endpoint_below_prefix.lock().take();
-            match other.filter(|_| response.status() == StatusCode::NOT_FOUND) {
-                Some(other) => self.endpoint.store(Arc::new(other)),
-                None => break Response::from(response),
+            match other {
+                Some(other) if response.status() == StatusCode::NOT_FOUND => {
+                    self.endpoint.store(Arc::new(other))
+                }
+                _ => break Response::from(response),
             }
         };
         let status = response.status();
@@ -258,7 +260,8 @@ impl SseLinkState {
 
     /// The callback that sends a later response.
     fn answer_to(&self) -> AnswerTo {
-        let (link_state, runtime) = (self.itself.clone(), Handle::current());
+        let link_state = self.itself.clone();
+        let runtime = Handle::current();
         Box::new(move |line| {
             if let Some(link_state) = link_state.upgrade() {
                 let _within = runtime.enter();
@@ -341,7 +344,8 @@ fn endpoint_within(base: &Url, endpoint: &str) -> Result<Url, Failure> {
 /// already.
 fn below_prefix(stream: &Url, endpoint: &Url) -> Option<Url> {
     let folder = |url: &Url| url.path().rsplit_once('/').map(|(folder, _)| folder.to_owned());
-    let (streams, endpoints) = (folder(stream)?, folder(endpoint)?);
+    let streams = folder(stream)?;
+    let endpoints = folder(endpoint)?;
     let prefix = streams.strip_suffix(endpoints.as_str()).unwrap_or(&streams);
     if prefix.is_empty() || endpoint.path().starts_with(&format!("{prefix}/")) {
         return None;

@@ -154,9 +154,10 @@ impl Target {
         if let Some(cookie) = self.cookies.header(url, self.entry.get(COOKIE)) {
             headers.to_mut().insert(COOKIE, cookie);
         }
-        match self.names_caller || caller.is_some() {
-            true => Cow::Owned(caller_name::filled_in(headers.into_owned(), caller)),
-            false => headers,
+        if self.names_caller || caller.is_some() {
+            Cow::Owned(caller_name::filled_in(headers.into_owned(), caller))
+        } else {
+            headers
         }
     }
 
@@ -390,7 +391,10 @@ impl Target {
 impl DirectRoute {
     fn to(url: &Url) -> Option<Self> {
         let is_plain = url.scheme() == "http" && url.username().is_empty() && url.password().is_none();
-        let host = url.host_str().filter(|_| is_plain)?;
+        if !is_plain {
+            return None;
+        }
+        let host = url.host_str()?;
         let authority = url
             .port()
             .map_or_else(|| host.to_owned(), |port| format!("{host}:{port}"));

@@ -131,7 +131,8 @@ mod tests {
 
     /// The lines that are read if the text arrives in pieces of this size.
     fn found(text: &str, bytes_max: usize, piece: usize) -> Vec<Line> {
-        let (mut lines, mut buffer) = (Lines::new(bytes_max), BytesMut::new());
+        let mut lines = Lines::new(bytes_max);
+        let mut buffer = BytesMut::new();
         let mut found = Vec::new();
         for piece in text.as_bytes().chunks(piece) {
             buffer.extend_from_slice(piece);

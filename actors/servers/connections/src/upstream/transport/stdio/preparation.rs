@@ -38,7 +38,10 @@ pub(in crate::upstream) fn to_install(mut transport: Transport, is_sandboxed: bo
         args.truncate(1 + usize::from(has_hash));
         env.clear();
     } else {
-        let runner = Runner::of(command, args).filter(|_| is_sandboxed)?;
+        if !is_sandboxed {
+            return None;
+        }
+        let runner = Runner::of(command, args)?;
         args.truncate(args.len() - runner.args.len());
         // A file of npm's settings can name any variable.
         env.retain(|name, value| {
@@ -105,7 +108,9 @@ pub(in crate::upstream) fn missing(transport: &Transport, sandbox: Option<&Sandb
         return Some("the working directory is missing".to_owned());
     }
     let mut programs = vec![command.clone()];
-    if let Some(runner) = Runner::of(command, args).filter(|_| sandbox.is_some()) {
+    if let Some(runner) = Runner::of(command, args)
+        && sandbox.is_some()
+    {
         programs.push(runner.tool.beside(command));
     }
     if let Some(program) = programs.iter().find(|program| lacks_program(program, cwd, env)) {
@@ -142,7 +147,9 @@ fn lacks_program(program: &str, cwd: Option<&str>, env: &BTreeMap<String, Secret
         return false;
     }
     let mut known = BTreeMap::new();
-    if let Some(template) = env.get("PATH").filter(|_| name_of(program) == program) {
+    if let Some(template) = env.get("PATH")
+        && name_of(program) == program
+    {
         let mut path = String::new();
         for part in template.parts() {
             match part {
@@ -175,10 +182,8 @@ mod tests {
 
     #[test]
     fn an_installation_needs_no_personal_secrets() {
-        let (mine, registry) = (
-            "${secret:mine/token}",
-            ("NPM_CONFIG_REGISTRY", "${secret:mirror}"),
-        );
+        let mine = "${secret:mine/token}";
+        let registry = ("NPM_CONFIG_REGISTRY", "${secret:mirror}");
         let server = transport(&format!("npx -y a --token {mine}"), &[("TOKEN", mine), registry]);
         assert_eq!(
             to_install(server.clone(), true),

@@ -57,10 +57,8 @@ pub(super) async fn spawn(
     let refused = |reason: String| SpawnError::Sandbox(reason);
     let files = dependencies.settings.server_files.as_deref();
     let files = files.ok_or_else(|| refused(NO_FOLDER.to_owned()))?;
-    let (folder, kept) = (
-        files.of(dependencies.calls.server()),
-        dependencies.options.kept_files,
-    );
+    let folder = files.of(dependencies.calls.server());
+    let kept = dependencies.options.kept_files;
     let home = match (kept, &dependencies.identity) {
         (KeptFiles::All { registered_at }, user) if !user.is_one_client() => {
             let user = user.home_owner();
@@ -118,9 +116,9 @@ pub(super) async fn spawn(
         request.package = Some(bundle.into());
         // Its manifest must not choose which other programs are readable.
         let is_name = !line.command.contains('/');
-        request
-            .programs
-            .extend(which::which(line.command).ok().filter(|_| is_name));
+        if is_name {
+            request.programs.extend(which::which(line.command).ok());
+        }
     } else {
         request.programs = [request.program.clone()]
             .into_iter()
@@ -164,7 +162,10 @@ pub(super) async fn install(
     settings: &UpstreamSettings,
     log: &Arc<LogRing>,
 ) -> Result<(), SpawnError> {
-    let (Some(runner), Some(allowed)) = (Runner::of(line.command, line.args), &options.sandbox) else {
+    let Some(runner) = Runner::of(line.command, line.args) else {
+        return Ok(());
+    };
+    let Some(allowed) = &options.sandbox else {
         return Ok(());
     };
     let files = settings.server_files.as_deref();

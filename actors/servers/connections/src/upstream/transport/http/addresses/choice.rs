@@ -79,10 +79,8 @@ mod tests {
 
     #[test]
     fn a_machine_with_both_families_counts_once() {
-        let (v4, v6) = (
-            IpAddr::from([127, 0, 0, 1]),
-            IpAddr::from([0_u16, 0, 0, 0, 0, 0, 0, 1]),
-        );
+        let v4 = IpAddr::from([127, 0, 0, 1]);
+        let v6 = IpAddr::from([0_u16, 0, 0, 0, 0, 0, 0, 1]);
         assert_eq!(of_one_family(vec![v6, v4, v4]), [v4]);
         assert_eq!(of_one_family(vec![v6]), [v6]);
     }

@@ -36,7 +36,8 @@ fn ip(number: usize) -> IpAddr {
 impl Pair {
     async fn start() -> Self {
         let replicas: [Arc<Replica>; 2] = Default::default();
-        let (mut port, mut serving) = (0_u16, Vec::new());
+        let mut port = 0_u16;
+        let mut serving = Vec::new();
         for (number, replica) in replicas.iter().enumerate() {
             let listener = TcpListener::bind((ip(number), port)).await.unwrap();
             port = listener.local_addr().unwrap().port();

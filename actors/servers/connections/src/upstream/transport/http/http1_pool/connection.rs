@@ -67,7 +67,8 @@ impl Connection {
             }
         }
         self.output.extend_from_slice(b"\r\n");
-        (self.written, self.next) = (0, Next::Head);
+        self.written = 0;
+        self.next = Next::Head;
         poll_fn(|context| self.poll_exchange(context, body)).await
     }
 
@@ -118,7 +119,8 @@ impl Connection {
     pub fn poll_body(&mut self, context: &mut Context<'_>) -> Poll<Result<Option<Bytes>, String>> {
         let polled = self.poll_part(context);
         if matches!(polled, Poll::Ready(Err(_))) {
-            (self.next, self.head.keeps_alive) = (Next::Nothing, false);
+            self.next = Next::Nothing;
+            self.head.keeps_alive = false;
         }
         polled
     }
@@ -133,7 +135,8 @@ impl Connection {
                 if self.next != Next::BytesUntilClose {
                     return Poll::Ready(Err("end of file before the end of the response".to_owned()));
                 }
-                (self.next, self.head.keeps_alive) = (Next::Nothing, false);
+                self.next = Next::Nothing;
+                self.head.keeps_alive = false;
             }
         }
     }

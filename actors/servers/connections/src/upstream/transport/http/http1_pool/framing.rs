@@ -101,9 +101,10 @@ impl Head {
 
     /// Returns whether the version is 1.1, if the head is complete.
     fn take(&mut self, input: &mut BytesMut, has_many: bool) -> Result<Option<bool>, String> {
-        let fields: &mut [_] = match has_many {
-            true => &mut vec![MaybeUninit::uninit(); HEADERS_MAX],
-            false => &mut [const { MaybeUninit::uninit() }; HEADERS_ON_STACK],
+        let fields: &mut [_] = if has_many {
+            &mut vec![MaybeUninit::uninit(); HEADERS_MAX]
+        } else {
+            &mut [const { MaybeUninit::uninit() }; HEADERS_ON_STACK]
         };
         let mut parser = ParserConfig::default();
         parser.allow_obsolete_multiline_headers_in_responses(true);
@@ -214,11 +215,12 @@ impl Next {
 
 /// The outcome for input that ends within a line.
 fn incomplete<T>(input: &[u8]) -> Result<Option<T>, String> {
-    match input.len() > LINES_BYTES_MAX {
-        true => Err(format!(
+    if input.len() > LINES_BYTES_MAX {
+        Err(format!(
             "the response has more than {LINES_BYTES_MAX} bytes of headers"
-        )),
-        false => Ok(None),
+        ))
+    } else {
+        Ok(None)
     }
 }
 
@@ -231,8 +233,10 @@ mod tests {
 
     /// The body, what is left to come, and whether the connection stays open.
     fn read(response: &[u8], bytes_at_once: usize) -> Result<(Vec<u8>, Next, bool), String> {
-        let (mut head, mut next, mut input, mut body) =
-            (Head::EMPTY, Next::Head, BytesMut::new(), Vec::new());
+        let mut head = Head::EMPTY;
+        let mut next = Next::Head;
+        let mut input = BytesMut::new();
+        let mut body = Vec::new();
         for arrived in response.chunks(bytes_at_once) {
             input.extend_from_slice(arrived);
             if next == Next::Head {
